@@ -41,6 +41,8 @@ type history struct {
 	batch    int    // the number of marks in a call of write
 	restored map[position]bool
 	refused  int
+
+	lost string // a timeline of which the last event has lost recorded writes
 }
 
 func playCampaign(t *testing.T, server string, start func(*testing.T, oracle.Binary) source, repo *repository) {
@@ -63,15 +65,17 @@ func playCampaign(t *testing.T, server string, start func(*testing.T, oracle.Bin
 	repo.awaitBase(1)
 
 	events := []func(){h.killProgram, h.failOver, h.breakStore, h.runTwo, h.loseWrites, h.prune}
+	events = append(events, h.forgetOptions, h.addSecondDataset, h.rollBack, h.correctClock)
 	for len(h.restored) < positions {
 		for _, event := range events {
 			event()
-			h.awaitStored()
+			h.restoreLatest(h.awaitStored())
 			h.restoreMarks()
 		}
 		h.rng.Shuffle(len(events), func(i, j int) { events[i], events[j] = events[j], events[i] })
 	}
 	h.programs[0].stop()
+	h.restoreOfferedTimes()
 	repo.must("verify")
 	t.Logf("%d positions restored; %d restores of pruned or abandoned positions refused", len(h.restored), h.refused)
 }
@@ -110,10 +114,10 @@ func (h *history) markInTransaction(m mark) mark {
 	return m
 }
 
-// awaitStored waits until all writes so far are in the repository.
-func (h *history) awaitStored() {
-	end := h.mark([][]string{{"INCR", "stored"}}).position
-	h.repo.awaitStored(end)
+// awaitStored waits until all writes so far are in the repository, and returns the mark after them.
+func (h *history) awaitStored() mark {
+	end := h.mark([][]string{{"INCR", "stored"}})
+	h.repo.awaitStored(end.position)
 	// A new base may be stored before the log that leads up to it.
 	for _, m := range h.marks {
 		if m.optional || m.id != end.id {
@@ -126,6 +130,7 @@ func (h *history) awaitStored() {
 			return slices.ContainsFunc(l.Ranges, covers)
 		})
 	}
+	return end
 }
 
 // restoreMarks restores the new marks, and some old ones, whose segments may have been merged or pruned since.
@@ -224,7 +229,7 @@ func (h *history) loseWrites() {
 	p.detachReplica()
 	h.write()
 	if p.bin.Name == "ours" {
-		h.awaitStored()
+		h.lost = h.awaitStored().id
 	} else { // the program may follow the replica
 		for i := range h.marks {
 			h.marks[i].optional = true

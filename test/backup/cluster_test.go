@@ -69,6 +69,7 @@ type cluster struct {
 	t                 *testing.T
 	rng               *rand.Rand
 	repo              *repository
+	viewer            *viewer
 	masters, replicas [2]*oracle.Server
 	owners            [accounts]int
 	writing           sync.Mutex // held for each transaction
@@ -105,6 +106,7 @@ func TestCluster(t *testing.T) {
 
 func startCluster(t *testing.T) *cluster {
 	c := &cluster{t: t, rng: rand.New(rand.NewPCG(campaign.Seed(t), 0)), repo: inDirectory(t)}
+	c.viewer = newViewer(t, oracle.Ours(t))
 	node := func() *oracle.Server {
 		return serve(t, oracle.Ours(t), "--cluster-enabled", "yes", "--cluster-port", freePort(t),
 			"--cluster-node-timeout", "60000", "--cluster-manual-failover-timeout", "60000",
@@ -165,9 +167,13 @@ func (c *cluster) pause() {
 		state.read(c.t, client)
 		c.repo.awaitStored(positionOf(c.t, client))
 	}
+	// A divided slot is restored to the last offsets that the program has read from both shards.
+	oracle.Eventually(c.t, "that the latest state is that of the pause", func() bool {
+		check(c.t, c.viewer.restore(c.repo))
+		return maps.Equal(counters{}.read(c.t, c.viewer.c), state)
+	})
 	at := time.Now()
 	c.pauses = append(c.pauses, pause{at, state})
-	// A time is refused if slots move before the program has looked at them again.
 	c.repo.await("that the backup covers the pause", func(l listing) bool {
 		isEarlier := func(r timeRange) bool { return r.To.Before(at.Add(timeResolution)) }
 		return len(slices.DeleteFunc(l.Ranges, isEarlier)) == len(c.masters)
@@ -245,10 +251,10 @@ func (c *cluster) migrateByKey() {
 }
 
 // checkRestores restores each pause, which must give its state, and random times between the pauses. Those may be
-// refused, because the shards are not cut at exactly the same instant.
+// refused only if list says so.
 func (c *cluster) checkRestores() {
 	t := c.t
-	v := newViewer(t, oracle.Ours(t))
+	v, offered := c.viewer, c.repo.list()
 	restored, refused := 0, 0
 	for i, p := range c.pauses {
 		flags := timeFlag(p.at)
@@ -267,7 +273,7 @@ func (c *cluster) checkRestores() {
 			fraction := c.rng.Float64() * c.rng.Float64()
 			at := before.at.Add(time.Duration(fraction * float64(p.at.Sub(before.at))))
 			err := v.restore(c.repo, timeFlag(at)...)
-			if isRefusal(err) {
+			if isRefusal(err) && !offered.offers(at) {
 				refused++
 				continue
 			}

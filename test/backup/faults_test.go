@@ -135,6 +135,8 @@ func TestWrongTimeline(t *testing.T) {
 	v := newViewer(t, oracle.Ours(t))
 	check(t, v.restoreMark(r, lost))
 	check(t, v.restoreMark(r, kept))
+	wantRefusalWith(t, v.restore(r), lost.id)
+	r.must("retire", "--timeline", lost.id)
 	check(t, v.restore(r))
 	if got := v.c.Must(t, "MGET", "kept", "lost").Elems; string(got[0].Text) != "2" || !got[1].Null {
 		t.Errorf("the latest state is not on the new timeline: %s", got)
@@ -182,8 +184,8 @@ func TestKeys(t *testing.T) {
 	}
 }
 
-// Another, empty server is backed up to a used repository, after a gap. Nothing is lost, and times outside the ranges
-// are refused.
+// Another, empty server is backed up to a used repository, which takes an explicit command. Nothing is lost, and
+// times outside the ranges are refused.
 func TestAnotherDataset(t *testing.T) {
 	t.Parallel()
 	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
@@ -195,6 +197,10 @@ func TestAnotherDataset(t *testing.T) {
 		idle = append(idle, time.Now())
 		time.Sleep(timeResolution)
 		s := serve(t, oracle.Ours(t))
+		if i > 0 {
+			r.wantOtherDataset(s)
+			r.must("configure", "--source", s.Addr)
+		}
 		p := r.follow(s.Addr)
 		r.awaitBase(i + 1)
 		marks = append(marks, r.record(s, command))

@@ -113,6 +113,7 @@ func check(t *testing.T, err error) {
 type program struct {
 	*repository
 	args    []string
+	options []string // those that an operator could forget
 	spool   string
 	logPath string
 	cmd     *exec.Cmd // nil unless running
@@ -121,9 +122,9 @@ type program struct {
 // follow starts a program that backs up source. It is killed at the end of the test.
 func (r *repository) follow(source string, flags ...string) *program {
 	p := &program{repository: r, spool: r.t.TempDir(), logPath: fileWith(r.t, "")}
-	p.args = append([]string{"run", source, r.writeTo, "--spool", p.spool}, flags...)
+	p.args, p.options = []string{"run", source, r.writeTo, "--spool", p.spool}, slices.Clone(flags)
 	if r.recipient != "" {
-		p.args = append(p.args, "--recipient", r.recipient)
+		p.options = append(p.options, "--recipient", r.recipient)
 	}
 	r.t.Cleanup(func() {
 		p.kill()
@@ -143,7 +144,7 @@ func (p *program) start(flags ...string) {
 	log, err := os.OpenFile(p.logPath, os.O_WRONLY|os.O_APPEND, 0)
 	check(p.t, err)
 	defer log.Close()
-	cmd := oracle.ToolCommand(p.t, "redis-backup", slices.Concat(p.args, flags)...)
+	cmd := oracle.ToolCommand(p.t, "redis-backup", slices.Concat(p.args, p.options, flags)...)
 	cmd.Env = append(os.Environ(), p.writeEnv...)
 	cmd.Stdout, cmd.Stderr = log, log
 	check(p.t, cmd.Start())
@@ -191,7 +192,7 @@ func isRefusal(err error) bool {
 // do runs a subcommand that reads the repository, and returns its standard output.
 func (r *repository) do(subcommand string, flags ...string) ([]byte, error) {
 	args := append([]string{subcommand, r.readFrom}, flags...)
-	if r.identity != "" && subcommand != "list" {
+	if r.identity != "" && slices.Contains([]string{"log", "restore", "verify"}, subcommand) {
 		args = append(args, "--identity", r.identity)
 	}
 	if (subcommand == "restore" || subcommand == "verify") && !slices.Contains(flags, "--server") {
@@ -229,7 +230,16 @@ type timeRange struct {
 	Bases       int
 }
 
-type listing struct{ Ranges, Gaps []timeRange }
+type listing struct {
+	Ranges, Gaps, Refused []timeRange
+	Undecided             []string
+}
+
+// offers reports whether the listing promises that a time can be restored.
+func (l listing) offers(at time.Time) bool {
+	has := func(r timeRange) bool { return !at.Before(r.From) && !at.After(r.To) }
+	return slices.ContainsFunc(l.Ranges, has) && !slices.ContainsFunc(slices.Concat(l.Gaps, l.Refused), has)
+}
 
 // list returns nothing if redis-backup refuses, as it does before the repository exists.
 func (r *repository) list() (l listing) {
@@ -297,6 +307,7 @@ func newViewer(t *testing.T, bin oracle.Binary) *viewer {
 func (v *viewer) restore(r *repository, flags ...string) error {
 	t := r.t
 	t.Helper()
+	flags = append(slices.Clone(flags), "--allow-empty")
 	if v.Name != "ours" {
 		v.c.Must(t, "FLUSHALL")
 		v.c.Must(t, "FUNCTION", "FLUSH")

@@ -28,13 +28,18 @@ type script struct {
 	writer *format.Writer
 	start  time.Time
 	tips   map[string]format.Mark
+	claims map[string][]format.Claim
 }
 
 // newScript returns a repository in which each shard has an empty base at second 0.
 func newScript(t *testing.T, shards ...string) *script {
 	s := &script{repository: inDirectory(t), start: time.Now().Add(-time.Hour), tips: map[string]format.Mark{}}
-	var err error
-	s.writer, err = format.NewWriter(store.NewDir(s.dir), "source", nil)
+	s.writer, s.claims = format.NewWriter(store.NewDir(s.dir)), map[string][]format.Claim{}
+	repo, err := format.Open(store.NewDir(s.dir))
+	check(t, err)
+	catalog, err := repo.Catalog(t.Context())
+	check(t, err)
+	_, err = catalog.PutConfig(t.Context(), format.Config{Sources: []string{"script:6379"}})
 	check(t, err)
 	for _, shard := range shards {
 		var file bytes.Buffer
@@ -61,7 +66,7 @@ func (s *script) log(shard string, second int, commands ...string) {
 	var data []byte
 	for _, command := range commands {
 		args := strings.Fields(command)
-		if args[0] == "RESTORE-ASKING" { // the value is given as a string
+		if strings.HasPrefix(args[0], "RESTORE") { // the value is given as a string
 			args[3] = string(rdb.AppendFooter(append([]byte{0, byte(len(args[3]))}, args[3]...), 0, rdb.VersionMin))
 		}
 		data = oracle.AppendCommand(data, args...)
@@ -70,23 +75,34 @@ func (s *script) log(shard string, second int, commands ...string) {
 	to := format.Mark{Offset: from.Offset + int64(len(data)), Time: s.at(second)}
 	segment := format.Segment{
 		Shard: shard, ID: idOf(shard), Start: from.Offset, End: to.Offset, From: from.Time, To: to.Time,
+		Claims: s.claims[shard],
 	}
 	_, err := s.writer.PutSegment(s.t.Context(), segment, bytes.NewReader(data))
 	check(s.t, err)
 	s.tips[shard] = to
 }
 
-// slots adds a map that appeared between two seconds. Shard a has the slots below split, and b the others.
-func (s *script) slots(since, second, split int, moving ...int) {
-	shards := map[string][][2]int{"a": {{0, split - 1}}, "b": {{split, crc.Slots - 1}}}
-	m := format.SlotMap{Since: s.at(since), Time: s.at(second), Shards: shards, Moving: moving}
-	_, err := s.writer.PutSlotMap(s.t.Context(), m)
-	check(s.t, err)
+// claim records that a shard has a range of slots at the end of its log. Each claim of new slots needs a higher epoch.
+func (s *script) claim(shard string, epoch uint64, first, last int, imports ...format.Import) {
+	tip := s.tips[shard]
+	s.claims[shard] = append(s.claims[shard], format.Claim{
+		Start: tip.Offset, End: tip.Offset, Period: format.Period{From: tip.Time, To: tip.Time},
+		Node: shard, Peers: []string{"a", "b"}, Epoch: epoch, Slots: format.SlotRanges{{first, last}}, Imports: imports,
+	})
+	s.log(shard, int(tip.Time.Sub(s.start).Seconds())+1)
+}
+
+// newClusterScript returns a repository in which shard a has the slots below split, and b the others.
+func newClusterScript(t *testing.T, split int) *script {
+	s := newScript(t, "a", "b")
+	s.claim("a", 1, 0, split-1)
+	s.claim("b", 2, split, crc.Slots-1)
+	return s
 }
 
 type restoreResult struct {
-	Keys, Expired int
-	Warnings      []string
+	Keys, Expired, Conflicts int
+	Warnings                 []string
 }
 
 // into restores with --json into a server.
@@ -203,96 +219,20 @@ func TestDeadlines(t *testing.T) {
 // Slots that a Redis or Valkey master has deleted as a whole do not come back with the slot.
 func TestSlotsDeletedAsAWhole(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, "a", "b"), newViewer(t, oracle.Ours(t))
+	s, v := newClusterScript(t, 100), newViewer(t, oracle.Ours(t))
 	tag := func(slot int) string { return "{" + crc.SlotTag(slot) + "}" }
-	s.slots(0, 0, 100)
 	s.log("a", 1, "SET "+tag(1)+"old 1", "SET "+tag(2)+"old 1", "SET "+tag(3)+"old 1", "SET "+tag(4)+"kept 1",
 		"CLUSTER SYNCSLOTS CONF ASM-TASK x", "TRIMSLOTS RANGES 1 1 1", "MULTI", "CLUSTER FLUSHSLOT 2",
 		"INCR "+tag(2)+"old", "EXEC", "SFLUSH 3 3 SYNC", "SET "+tag(100)+"partial 1")
-	s.log("b", 1)
+	s.claim("a", 1, 0, 99)
 	check(t, v.restore(s.repository))
 	v.wantCounters(t, counters{tag(2) + "old": 1, tag(4) + "kept": 1})
-}
-
-// The latest state of a cluster is whole, wherever the logs of the shards end during the migration of a slot.
-func TestLogsEndInMigration(t *testing.T) {
-	t.Parallel()
-	v := newViewer(t, oracle.Ours(t))
-	x, y := "{"+crc.SlotTag(99)+"}x", "{"+crc.SlotTag(99)+"}y"
-	for name, c := range map[string]struct {
-		ending func(*script)
-		want   counters
-	}{
-		"the target's log lacks a key": {func(s *script) {
-			s.log("a", 21, "DEL "+y)
-		}, counters{x: 2, y: 1}},
-		"the source's log lacks a deletion": {func(s *script) {
-			s.log("b", 21, "RESTORE-ASKING "+y+" 0 1", "MULTI", "INCR "+x, "INCR "+y, "EXEC")
-		}, counters{x: 2, y: 1}},
-		"both logs have the move": {func(s *script) {
-			s.log("a", 21, "DEL "+y)
-			s.log("b", 21, "RESTORE-ASKING "+y+" 0 1", "INCR "+y)
-		}, counters{x: 2, y: 2}},
-		"the new owner's log ends early": {func(s *script) {
-			s.slots(20, 22, 99)
-			s.log("a", 23, "DEL "+y)
-			s.slots(23, 24, 98)
-		}, counters{x: 2, y: 1}},
-	} {
-		t.Run(name, func(t *testing.T) {
-			s := newScript(t, "a", "b")
-			s.slots(0, 0, 100)
-			s.log("a", 5, "MSET "+x+" 1 "+y+" 1")
-			s.slots(6, 7, 100, 99)
-			s.log("a", 10, "DEL "+x)
-			s.log("b", 10, "RESTORE-ASKING "+x+" 0 1", "INCR "+x)
-			s.log("a", 20)
-			s.log("b", 20)
-			c.ending(s)
-			check(t, v.restore(s.repository))
-			v.wantCounters(t, c.want)
-		})
-	}
-}
-
-// Keys can move before the slot map shows their migration.
-func TestMigrationIsSeenLate(t *testing.T) {
-	t.Parallel()
-	s, v := newScript(t, "a", "b"), newViewer(t, oracle.Ours(t))
-	key := "{" + crc.SlotTag(99) + "}"
-	s.slots(0, 0, 100)
-	s.log("a", 11, "SET "+key+" 1", "DEL "+key, "SET "+key+"deleted 1", "DEL "+key+"deleted")
-	s.log("b", 11, "RESTORE-ASKING "+key+" 0 1")
-	s.slots(10, 13, 100, 99)
-	s.log("a", 14)
-	s.log("b", 14)
-	check(t, v.restore(s.repository, timeFlag(s.at(12))...))
-	v.wantCounters(t, counters{key: 1})
-}
-
-// A time at which a slot's owner is not known is refused, and the message skips the cutovers next to it.
-func TestTimeOfCutover(t *testing.T) {
-	t.Parallel()
-	s, v := newScript(t, "a", "b"), newViewer(t, oracle.Ours(t))
-	s.slots(0, 0, 100)
-	s.slots(10, 13, 99)
-	s.slots(12, 16, 98)
-	s.slots(15, 18, 97)
-	s.log("a", 20)
-	s.log("b", 20)
-	err := v.restore(s.repository, timeFlag(s.at(14))...)
-	wantRefusal(t, "restore", err)
-	named := timeInMessage.FindAllString(err.Error(), -1)
-	if want := []string{timeFlag(s.at(10))[1], timeFlag(s.at(18))[1]}; !slices.Equal(named[1:], want) {
-		t.Errorf("got %v, want the times %s", err, want)
-	}
 }
 
 // A FLUSHALL that was sent to each shard is undone with one position for each.
 func TestPositionsOfShards(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, "a", "b"), newViewer(t, oracle.Ours(t))
-	s.slots(0, 0, 8192)
+	s, v := newClusterScript(t, 8192), newViewer(t, oracle.Ours(t))
 	var flags []string
 	for shard, key := range map[string]string{"a": "b", "b": "a"} {
 		s.log(shard, 1, "SET "+key+" 1")

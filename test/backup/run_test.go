@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"vermilion/internal/testutil/oracletest"
-	format "vermilion/internal/tools/backup/repository"
 	"vermilion/test/oracle"
 )
 
@@ -259,25 +258,4 @@ func TestNoTLSAdviceAfterShutdown(t *testing.T) {
 	if strings.Contains(p.log(), "rediss://") {
 		t.Error("the program advises TLS")
 	}
-}
-
-// The source has restarted since a run whose clock was ahead. The latest state is the one after the restart.
-func TestRestartAfterClockWasAhead(t *testing.T) {
-	t.Parallel()
-	r, s := inDirectory(t), serve(t, oracle.Ours(t))
-	p := r.follow(s.Addr)
-	r.awaitBase(1)
-	p.stop()
-	for _, name := range r.objects() {
-		o, _ := format.ParseName(name)
-		o.ID = idOf("earlier")
-		o.From, o.To = o.From.Add(time.Hour), o.To.Add(time.Hour)
-		check(t, os.Rename(filepath.Join(r.dir, name), filepath.Join(r.dir, o.Name())))
-	}
-	r.follow(s.Addr)
-	r.awaitBase(2)
-	r.record(s, "SET after 1")
-	v := newViewer(t, oracle.Ours(t))
-	check(t, v.restore(r))
-	v.wantCounters(t, counters{"after": 1})
 }

@@ -1,8 +1,10 @@
 package backup
 
 import (
+	"encoding/pem"
 	"io"
 	"log"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"net/http/httptest"
@@ -14,34 +16,103 @@ import (
 	"testing"
 
 	"vermilion/internal/testutil/s3test"
+	"vermilion/test/oracle"
 )
 
-func TestS3(t *testing.T) { playCampaign(t, "ours", startPair, inS3(t).encrypted()) }
+func TestS3(t *testing.T) {
+	playCampaign(t, "ours", startPair, inS3(t, httptest.NewServer).encrypted())
+}
+func TestS3OverHTTPS(t *testing.T) {
+	playCampaign(t, "ours", startPair, inS3(t, httptest.NewTLSServer))
+}
 
-// inS3 returns an empty repository in an S3 server. Writers reach it through a proxy. While that is broken, it answers
-// with an error, in half of the cases after the server has executed the request.
-func inS3(t *testing.T) *repository {
-	const endpoint = "AWS_ENDPOINT_URL_S3="
+// A bucket is an S3 server that clients reach through proxies.
+type bucket struct {
+	*s3test.Server
+	forward *httputil.ReverseProxy
+}
+
+const endpointSetting = "AWS_ENDPOINT_URL_S3="
+
+func startBucket(t *testing.T) bucket {
 	s := s3test.Start(t)
-	i := slices.IndexFunc(s.Env, func(setting string) bool { return strings.HasPrefix(setting, endpoint) })
-	server, err := url.Parse(strings.TrimPrefix(s.Env[i], endpoint))
+	i := slices.IndexFunc(s.Env, func(setting string) bool { return strings.HasPrefix(setting, endpointSetting) })
+	server, err := url.Parse(strings.TrimPrefix(s.Env[i], endpointSetting))
 	check(t, err)
 	forward := httputil.NewSingleHostReverseProxy(server)
 	forward.ErrorLog = log.New(io.Discard, "", 0) // killed programs abandon requests
+	return bucket{s, forward}
+}
+
+// through returns the environment of a client that uses a proxy.
+func (b bucket) through(t *testing.T, proxy *httptest.Server) []string {
+	t.Cleanup(proxy.Close)
+	env := append(slices.Clone(b.Env), endpointSetting+proxy.URL)
+	if cert := proxy.Certificate(); cert != nil {
+		text := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert.Raw})
+		env = append(env, "AWS_CA_BUNDLE="+fileWith(t, string(text)))
+	}
+	return env
+}
+
+func (b bucket) repository(t *testing.T) *repository {
+	return &repository{t: t, writeTo: b.URL + "/prefix", readFrom: b.URL + "/prefix", dir: b.Dir + "/prefix"}
+}
+
+// inS3 returns an empty repository in an S3 server. While it is broken, writers get an error, in half of the cases
+// after the server has executed the request. A tenth of the responses to readers always end halfway.
+func inS3(t *testing.T, listen func(http.Handler) *httptest.Server) *repository {
+	b := startBucket(t)
 	var broken atomic.Bool
-	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	repo := b.repository(t)
+	repo.setBroken = broken.Store
+	repo.writeEnv = b.through(t, listen(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !broken.Load() {
-			forward.ServeHTTP(w, r)
+			b.forward.ServeHTTP(w, r)
 			return
 		}
 		if rand.IntN(2) == 0 {
-			forward.ServeHTTP(httptest.NewRecorder(), r)
+			b.forward.ServeHTTP(httptest.NewRecorder(), r)
 		}
 		w.WriteHeader(http.StatusServiceUnavailable)
-	}))
-	t.Cleanup(proxy.Close)
-	return &repository{
-		t: t, writeTo: s.URL + "/prefix", readFrom: s.URL + "/prefix", dir: s.Dir + "/prefix", setBroken: broken.Store,
-		writeEnv: append(slices.Clone(s.Env), endpoint+proxy.URL), readEnv: s.Env,
+	})))
+	repo.readEnv = b.through(t, listen(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		whole := httptest.NewRecorder()
+		b.forward.ServeHTTP(whole, r)
+		maps.Copy(w.Header(), whole.Header())
+		w.WriteHeader(whole.Code)
+		if whole.Code < http.StatusMultipleChoices && rand.IntN(10) == 0 {
+			whole.Body.Truncate(whole.Body.Len() / 2)
+		}
+		w.Write(whole.Body.Bytes())
+	})))
+	return repo
+}
+
+// A program that may not delete records without errors, and leaves the pruning to one that may.
+func TestS3WithoutDeleting(t *testing.T) {
+	t.Parallel()
+	b, s := startBucket(t), serve(t, oracle.Ours(t))
+	repo := b.repository(t)
+	repo.readEnv = b.Env
+	repo.writeEnv = b.through(t, httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodDelete {
+			w.WriteHeader(http.StatusForbidden)
+			return
+		}
+		b.forward.ServeHTTP(w, r)
+	})))
+	p := repo.follow(s.Addr, "--merge-interval", "200ms", "--base-interval", "1s", "--retain", "1ms")
+	p.awaitLog("redis-backup prune", 1)
+	p.awaitLog("stored a base", 3)
+	m := repo.record(s, "SET k 1")
+	p.stop()
+	if strings.Contains(p.log(), "WARN") {
+		t.Error("the program complains")
 	}
+	repo.must("prune")
+	if bases := repo.bases(); len(bases) != 1 {
+		t.Errorf("got the bases %q", bases)
+	}
+	newViewer(t, oracle.Ours(t)).wantLatest(repo, m)
 }

@@ -3,6 +3,7 @@ package backup
 import (
 	"maps"
 	"net"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -37,7 +38,7 @@ func startMember(t *testing.T, bin oracle.Binary) *member {
 		"--cluster-allow-replica-migration", "no")
 	m.c = m.Client(t)
 	m.id = string(m.do(t, "CLUSTER MYID").Text)
-	m.do(t, "ACL SETUSER backup on >secret", archive.Privileges)
+	m.do(t, "ACL SETUSER backup on >secret", archive.Privileges, "+cluster|myshardid")
 	return m
 }
 
@@ -114,10 +115,16 @@ func testShardJoinsAndLeaves(t *testing.T, bin oracle.Binary) {
 		increment(added, tagOf(account)+"a")
 		added.moveAtomically(t, account, old)
 	}
+	// The program must hear from the node itself that it has no slots left.
+	added.do(t, "CONFIG RESETSTAT")
+	oracle.Eventually(t, "that the program asks", func() bool {
+		return regexp.MustCompile(`nodes:calls=([4-9]|\d\d)`).Match(added.do(t, "INFO commandstats").Text)
+	})
 	added.Kill()
 	old.do(t, "CLUSTER FORGET", added.id)
 	increment(old, tagOf(0)+"a")
 	p.awaitLog("the shard has left the cluster", 1)
+	r.await("that the shard is retired", func(l listing) bool { return l.Undecided == nil })
 	verify("the removal", old)
 	p.stop()
 	r.must("verify")

@@ -130,6 +130,16 @@ func (p *pair) detachReplica() {
 	c.Must(p.t, "CLIENT", "KILL", "TYPE", "master")
 }
 
+// restart replaces both servers. The master starts with the given arguments.
+func (p *pair) restart(args ...string) {
+	for _, n := range p.nodes {
+		check(p.t, n.Abort())
+	}
+	p.launch(0, args...)
+	p.launch(1, "--replicaof", "127.0.0.1 "+p.ports[0])
+	p.awaitHealthy()
+}
+
 func (p *pair) failOver() {
 	t := p.t
 	c := p.sentinel.Client(t)

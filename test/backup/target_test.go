@@ -125,14 +125,14 @@ func TestFailedCommandIsLocated(t *testing.T) {
 
 func TestShardWithoutPositionIsReported(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, "a", "b"), newViewer(t, oracle.Ours(t))
-	s.slots(0, 0, 8192)
+	s, v := newClusterScript(t, 8192), newViewer(t, oracle.Ours(t))
 	s.log("a", 1, "FLUSHALL")
 	s.log("b", 1, "FLUSHALL")
-	if r := s.into(v, "--before", idOf("a")+":0"); !strings.Contains(strings.Join(r.Warnings, ""), "1 of 2 shards") {
+	r := s.into(v, "--allow-empty", "--before", idOf("a")+":0")
+	if !strings.Contains(strings.Join(r.Warnings, ""), "1 of 2 shards") {
 		t.Errorf("got %+v", r)
 	}
-	if r := s.into(v, "--before", idOf("a")+":0", "--before", idOf("b")+":0"); len(r.Warnings) > 0 {
+	if r := s.into(v, "--allow-empty", "--before", idOf("a")+":0", "--before", idOf("b")+":0"); len(r.Warnings) > 0 {
 		t.Errorf("got %+v", r)
 	}
 }

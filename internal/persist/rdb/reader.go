@@ -24,6 +24,8 @@ type ReadOptions struct {
 	MaxBuffered int
 	// MaxBufferedModule replaces a positive MaxBuffered for the values of module types, if it is larger.
 	MaxBufferedModule int
+	// MaxBufferedStream does the same for streams.
+	MaxBufferedStream int
 }
 
 // Reader splits an RDB file into records. It is not safe for concurrent use.
@@ -454,6 +456,9 @@ func (r *Reader) key(c byte, start int64) error {
 	if t == TypeModule2 {
 		s.limit = max(s.limit, r.opt.MaxBufferedModule)
 	}
+	if r.rec.Type.Kind() == KindStream {
+		s.limit = max(s.limit, r.opt.MaxBufferedStream)
+	}
 	err := s.skipValue(t)
 	from := s.keepFrom
 	s.keepFrom = -1
@@ -559,4 +564,17 @@ func (r *Reader) end() error {
 	}
 	r.rec.Checksum = stored
 	return nil
+}
+
+// PeekAux returns the auxiliary fields at the start of an RDB file, as far as they are in head, its first bytes.
+func PeekAux(head []byte) map[string]string {
+	fields := map[string]string{}
+	r := NewReader(bytes.NewReader(head), ReadOptions{})
+	for {
+		record, err := r.Next()
+		if err != nil || record.Kind != RecordAux {
+			return fields
+		}
+		fields[string(record.Name)] = string(record.Aux)
+	}
 }

@@ -3,12 +3,14 @@ package backup
 import (
 	"context"
 	"fmt"
+	"strings"
 	"text/tabwriter"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"vermilion/internal/tools/backup/repository"
+	"vermilion/internal/tools/backup/restore"
 )
 
 const listHelp = `
@@ -30,11 +32,18 @@ type listedRange struct {
 	Inexact   []listedPeriod `json:"inexact,omitempty"`
 }
 
+type listedRefusal struct {
+	listedPeriod
+	Needs string `json:"needs"` // the option without which a restore is refused
+}
+
 type listing struct {
-	Ranges  []listedRange  `json:"ranges"`
-	Gaps    []listedPeriod `json:"gaps"`
-	Objects int            `json:"objects"`
-	Bytes   int64          `json:"bytes"`
+	Ranges    []listedRange   `json:"ranges"`
+	Gaps      []listedPeriod  `json:"gaps"`
+	Refused   []listedRefusal `json:"refused,omitempty"`
+	Undecided []string        `json:"undecided,omitempty"`
+	Objects   int             `json:"objects"`
+	Bytes     int64           `json:"bytes"`
 }
 
 func (in *invocation) listCommand() *cobra.Command {
@@ -43,7 +52,7 @@ func (in *invocation) listCommand() *cobra.Command {
 		Short: "Show the time ranges that can be restored",
 		Long:  listHelp,
 	}
-	return in.reader(c, in.list)
+	return in.onRepository(c, in.list)
 }
 
 func (in *invocation) list(ctx context.Context, repo *repository.Repository) error {
@@ -69,10 +78,27 @@ func (in *invocation) list(ctx context.Context, repo *repository.Repository) err
 	for _, g := range c.Gaps() {
 		l.Gaps = append(l.Gaps, listedPeriod{g.Shard, g.From, g.To})
 	}
+	if err := l.addRefusals(ctx, c); err != nil {
+		return err
+	}
 	if in.json {
 		return in.printJSON(l)
 	}
 	return in.printListing(l)
+}
+
+// addRefusals adds what a restore would refuse although a range covers it.
+func (l *listing) addRefusals(ctx context.Context, c *repository.Catalog) error {
+	refusals, err := restore.Refusals(ctx, c)
+	for _, r := range refusals {
+		listed := listedRefusal{listedPeriod{From: r.From, To: r.To}, "--allow-partial"}
+		if r.IsAmbiguous {
+			listed.Needs = "--timeline"
+		}
+		l.Refused = append(l.Refused, listed)
+	}
+	l.Undecided = restore.Undecided(ctx, c)
+	return err
 }
 
 // printListing prints a table. It rounds the times of a range inwards, so that they can be restored.
@@ -94,6 +120,14 @@ func (in *invocation) printListing(l listing) error {
 	for _, g := range l.Gaps {
 		notes = append(notes, fmt.Sprintf("Gap: %s cannot be restored between %s and %s.", g.Shard, showTime(g.From),
 			showTimeUp(g.To)))
+	}
+	for _, r := range l.Refused {
+		notes = append(notes, fmt.Sprintf("From %s to %s, a restore needs %s.", showTime(r.From), showTimeUp(r.To),
+			r.Needs))
+	}
+	if l.Undecided != nil {
+		notes = append(notes, `The latest state needs --timeline, until "redis-backup retire" decides between `+
+			strings.Join(l.Undecided, ", ")+".")
 	}
 	for _, note := range notes {
 		fmt.Fprintln(table, note)

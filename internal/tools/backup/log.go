@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"vermilion/internal/tools/backup/archive"
 	"vermilion/internal/tools/backup/repository"
 	"vermilion/internal/tools/backup/restore"
 	"vermilion/internal/tools/progress"
@@ -34,19 +35,27 @@ func (in *invocation) logCommand() *cobra.Command {
 	var filter restore.Filter
 	f := c.Flags()
 	f.StringArrayVar(&filter.Commands, "command", nil, "show only the command `NAME`; may be repeated")
-	textFlag(f, &filter.Key, "key", "show only commands on a key that matches the glob-style `PATTERN`, and those "+
-		"that affect whole databases, such as FLUSHALL")
+	listFlag(f, &filter.Keys, "key", "show only commands on a key that matches the glob-style `PATTERN`, and those "+
+		"that affect whole databases, such as FLUSHALL; may be repeated")
 	timeFlag(f, &filter.Since, "since", "start at this `TIME`")
 	timeFlag(f, &filter.Until, "until", "stop at this `TIME`")
-	return in.reader(c, func(ctx context.Context, repo *repository.Repository) error {
+	in.readerFlags(f)
+	return in.onRepository(c, func(ctx context.Context, repo *repository.Repository) error {
 		return in.printLog(ctx, repo, filter)
 	})
 }
 
 func (in *invocation) printLog(ctx context.Context, repo *repository.Repository, filter restore.Filter) error {
-	c, err := listObjectsUpTo(ctx, repo, cmp.Or(filter.Until, time.Now()))
+	until := cmp.Or(filter.Until, time.Now())
+	c, err := listObjectsUpTo(ctx, repo, until)
 	if err != nil {
 		return err
+	}
+	if filter.Renames, err = in.changes.renames(ctx, c); err != nil {
+		return err
+	}
+	if last := c.Objects[len(c.Objects)-1].To; last.Before(until) {
+		in.log.Info("any later writes are not in the backup yet", "end", showTime(last))
 	}
 	for _, g := range c.Gaps() {
 		if filter.Overlaps(g.Period) {
@@ -71,23 +80,16 @@ func (in *invocation) printLog(ctx context.Context, repo *repository.Repository,
 // listObjectsUpTo is like listObjects, but gives a running backup a moment to store the writes up to the time end.
 // Otherwise a mistake that was just made would not be found, or only in some shards.
 func listObjectsUpTo(ctx context.Context, repo *repository.Repository, end time.Time) (*repository.Catalog, error) {
-	const patience, interval = 3 * time.Second, 500 * time.Millisecond
+	const patience, interval = 2 * time.Second, 250 * time.Millisecond
 	for start := time.Now(); ; time.Sleep(interval) {
 		c, err := listObjects(ctx, repo)
 		if err != nil {
 			return nil, err
 		}
-		reached := map[string]time.Time{}
-		for _, r := range c.Ranges() {
-			if r.To.After(reached[r.Shard]) {
-				reached[r.Shard] = r.To
-			}
+		expectsMore := func(h repository.Head) bool {
+			return h.To.Before(end) && h.To.Before(start) && time.Since(h.To) < archive.MaxHeartbeatInterval+patience
 		}
-		expectsMore := false
-		for _, to := range reached {
-			expectsMore = expectsMore || (to.Before(end) && to.Before(start) && time.Since(to) < patience)
-		}
-		if !expectsMore {
+		if time.Since(start) >= patience || !slices.ContainsFunc(c.Heads(), expectsMore) {
 			return c, nil
 		}
 	}

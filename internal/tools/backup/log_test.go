@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"log/slog"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -16,10 +17,7 @@ func TestLogWaitsForRunningBackup(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const command = "*1\r\n$8\r\nFLUSHALL\r\n"
 		id, start := strings.Repeat("a", 40), time.Now()
-		w, err := repository.NewWriter(store.NewDir(dir), "source", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		w := repository.NewWriter(store.NewDir(dir))
 		base := repository.Base{Shard: repository.Single, Position: repository.Position{ID: id}, Time: start}
 		if _, err := w.PutBase(t.Context(), base, strings.NewReader("unread")); err != nil {
 			t.Fatal(err)
@@ -33,7 +31,7 @@ func TestLogWaitsForRunningBackup(t *testing.T) {
 		for _, pause := range []time.Duration{time.Millisecond, time.Second} { // the second time, nothing follows
 			time.Sleep(pause)
 			var out strings.Builder
-			c := (&invocation{stdout: &out}).logCommand()
+			c := (&invocation{stdout: &out, log: slog.New(slog.DiscardHandler)}).logCommand()
 			c.SetArgs([]string{dir})
 			if err := c.ExecuteContext(t.Context()); err != nil || !strings.Contains(out.String(), "FLUSHALL") {
 				t.Errorf("got %q, %v", &out, err)

@@ -1,10 +1,11 @@
 // Package backup is the command line of redis-backup, which records the replication stream of a server in a repository
-// and restores the state at a chosen time from it. Each subcommand has a file. The work is done in the subpackages:
+// and restores the state at a chosen time from it. The work is done in the subpackages:
 //
 //	server ──archive──> repository (in a store) ──restore──> RDB file or server
 package backup
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -16,6 +17,7 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"vermilion/internal/tools/cmdline"
 	"vermilion/internal/tools/remote"
@@ -29,6 +31,7 @@ A REPOSITORY is a directory or s3://bucket/prefix. "redis-backup COMMAND --help"
 type invocation struct {
 	json           bool
 	identities     []string
+	changes        changes
 	stdout, stderr io.Writer
 	log            *slog.Logger
 }
@@ -47,6 +50,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	root.SetContext(ctx)
 	root.PersistentFlags().BoolVar(&in.json, "json", false, "print the result, or the log of run, as JSON")
 	root.AddCommand(in.runCommand(), in.listCommand(), in.logCommand(), in.restoreCommand(), in.verifyCommand())
+	root.AddCommand(in.baseCommand(), in.configureCommand(), in.retireCommand(), in.forgetCommand(), in.pruneCommand())
 	status, err := cmdline.Run(root, args, stdout, stderr)
 	if _, reported := errors.AsType[reportedError](err); err != nil && in.json && !reported {
 		_ = in.printJSON(map[string]string{"error": err.Error()}) // the first error is the one to report
@@ -57,8 +61,25 @@ func Main(args []string, stdout, stderr io.Writer) int {
 // printJSON prints v as one line.
 func (in *invocation) printJSON(v any) error { return json.NewEncoder(in.stdout).Encode(v) }
 
+// sentinelPasswordVariable is the environment variable for the password of the Sentinels.
+const sentinelPasswordVariable = "REDIS_BACKUP_SENTINEL_PASSWORD"
+
+// connection holds the options for connecting to a server.
+type connection struct {
+	*cmdline.Connection
+	sentinelUser, sentinelPassword string
+}
+
+func connectionFlags(f *pflag.FlagSet, passwordVariable string) *connection {
+	c := &connection{Connection: cmdline.ConnectionFlags(f, "", passwordVariable)}
+	f.StringVar(&c.sentinelUser, "sentinel-user", "", "log in to the Sentinels as the user `NAME`")
+	f.StringVar(&c.sentinelPassword, "sentinel-password", "",
+		"log in to the Sentinels with `PASSWORD`; to hide it from ps, set "+sentinelPasswordVariable+" instead")
+	return c
+}
+
 // parseServer parses the address of a server, and applies the connection options.
-func parseServer(address string, connection *cmdline.Connection) (*remote.Server, error) {
+func parseServer(address string, connection *connection) (*remote.Server, error) {
 	server, err := remote.Parse(address)
 	if err != nil {
 		return nil, cmdline.Usage(err)
@@ -66,5 +87,7 @@ func parseServer(address string, connection *cmdline.Connection) (*remote.Server
 	if server.DB != 0 {
 		return nil, cmdline.Usage(fmt.Errorf("the address of %s must not select a database", server))
 	}
+	server.SentinelUser = connection.sentinelUser
+	server.SentinelPassword = cmp.Or(connection.sentinelPassword, os.Getenv(sentinelPasswordVariable))
 	return server, connection.Apply(server)
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"vermilion/internal/base/num"
 	"vermilion/internal/tools/backup/archive"
+	"vermilion/internal/tools/backup/restore"
 	"vermilion/internal/tools/backup/store"
 	"vermilion/internal/tools/cmdline"
 	"vermilion/internal/tools/progress"
@@ -35,61 +35,98 @@ sentinel://host:port[,...]/master. Any node of a Raft group or a cluster stands 
 commas, so that the program can start while one is down. With sentinel://, any TLS option turns TLS on.
 REPOSITORY is a directory or s3://bucket/prefix.
 
-The user needs these ACL rules, and in a Raft group also +raft|status:
-  ` + archive.Privileges
+The repository remembers its source, its retention, its recipients and the renamed commands. An option changes them,
+and leaving it out changes nothing.
 
-const day = 24 * time.Hour
+The user needs these ACL rules:
+  ` + archive.Privileges + `
+It also needs ` + archive.FurtherPrivileges + "."
+
+const baseHelp = `
+Stores a snapshot of each shard, and exits. "redis-backup run" may be running, and describes the arguments.`
+
+const (
+	day               = 24 * time.Hour
+	defaultSpoolLimit = 1 << 30
+)
 
 func (in *invocation) runCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run [options] SOURCE REPOSITORY",
 		Short: "Record snapshots and every write, until stopped",
 		Long:  runHelp,
-		Args:  cmdline.Operands("SOURCE", "REPOSITORY"),
 	}
-	o := archiveFlags(c.Flags())
-	metricsAddress := c.Flags().String("metrics", "", "serve Prometheus metrics at http://`ADDRESS`/metrics")
-	connection := cmdline.ConnectionFlags(c.Flags(), "", archive.PasswordVariable)
-	c.RunE = func(c *cobra.Command, args []string) error {
-		if o.BaseInterval == 0 || o.MergeInterval == 0 || o.MergeInterval > time.Hour {
-			return cmdline.Usage(errors.New("the intervals must be positive, and --merge-interval at most 1h"))
+	f := c.Flags()
+	o := archiveFlags(f)
+	var replay restore.Options
+	serverFlags(f, &replay)
+	f.StringArrayVar(&in.identities, "identity", nil,
+		"verify with the age keys in `FILE`; without them, only the checksums of an encrypted backup are verified")
+	o.Verify = func(ctx context.Context) (bool, error) { return in.verifyLatest(ctx, o.Store, replay) }
+	metricsAddress := f.String("metrics", "", "serve Prometheus metrics at http://`ADDRESS`/metrics")
+	return in.onSource(c, o, func(ctx context.Context, location string) (err error) {
+		if min(o.BaseInterval, o.MergeInterval, o.UploadInterval) == 0 ||
+			max(o.MergeInterval, o.UploadInterval) > time.Hour {
+			return cmdline.Usage(errors.New("the intervals must be positive, and at most 1h for merges and uploads"))
 		}
+		if o.Spool, err = spoolFor(o.Spool, location); err != nil {
+			return err
+		}
+		return in.archive(ctx, *o, *metricsAddress)
+	})
+}
+
+func (in *invocation) baseCommand() *cobra.Command {
+	c := &cobra.Command{Use: "base [options] SOURCE REPOSITORY", Short: "Take a base now", Long: baseHelp}
+	o := &archive.Options{Once: true, UploadInterval: time.Second, SpoolLimit: defaultSpoolLimit}
+	return in.onSource(c, o, func(ctx context.Context, _ string) (err error) {
+		if o.Spool, err = os.MkdirTemp("", "redis-backup-"); err != nil {
+			return err
+		}
+		defer os.RemoveAll(o.Spool) //nolint:errcheck // at worst, a temporary directory remains
+		return in.archive(ctx, *o, "")
+	})
+}
+
+// onSource completes a subcommand that records a source. It completes o, and passes the repository's location to run.
+func (in *invocation) onSource(
+	c *cobra.Command, o *archive.Options, run func(context.Context, string) error,
+) *cobra.Command {
+	in.changes.defineFlags(c.Flags())
+	connection := connectionFlags(c.Flags(), archive.PasswordVariable)
+	c.Args = cmdline.Operands("SOURCE", "REPOSITORY")
+	c.RunE = func(c *cobra.Command, args []string) error {
 		source, err := parseServer(args[0], connection)
 		if err != nil {
 			return err
 		}
-		o.Source = *source
 		if o.Store, err = store.Open(args[1]); err != nil {
 			return cmdline.Usage(err)
 		}
-		if o.Spool, err = spoolFor(o.Spool, args[1]); err != nil {
+		if err := in.changes.readRecipients(); err != nil {
 			return err
 		}
-		return in.archive(c.Context(), *o, *metricsAddress)
+		o.Source, o.Configure = *source, in.changes.apply
+		return run(c.Context(), args[1])
 	}
 	return c
 }
 
 func archiveFlags(f *pflag.FlagSet) *archive.Options {
-	o := &archive.Options{Retention: 7 * day, BaseInterval: day, MergeInterval: time.Minute, SpoolLimit: 1 << 30}
-	f.Func("retain", "keep what is needed to restore any time within this `DURATION`, such as 36h or 30d "+
-		"(default 7d); 0 keeps everything", durationFlag(&o.Retention))
+	o := &archive.Options{
+		UploadInterval: time.Second, BaseInterval: day, MergeInterval: time.Minute, VerifyInterval: day,
+		SpoolLimit: defaultSpoolLimit,
+	}
+	f.Func("upload-interval", "store new writes every `DURATION` (default 1s)", durationFlag(&o.UploadInterval))
 	f.Func("base-interval", "take a base every `DURATION` (default 1d), and whenever the log has outgrown the last one",
 		durationFlag(&o.BaseInterval))
 	f.Func("merge-interval", "merge small segments and prune every `DURATION` (default 1m)",
 		durationFlag(&o.MergeInterval))
-	f.StringArrayVar(&o.Recipients, "recipient", nil,
-		"encrypt to this age public `KEY`, or to the keys in this file; may be repeated")
+	f.Func("verify-interval", "verify the latest state every `DURATION` (default 1d); 0 for never",
+		durationFlag(&o.VerifyInterval))
 	f.StringVar(&o.Spool, "spool", "",
 		"the `DIRECTORY` where data waits for the repository (default: in the user's cache directory)")
-	f.Func("spool-limit", "stop following while data of this `SIZE` is waiting (default 1gb)", func(text string) error {
-		size, ok := num.ParseMemory([]byte(text))
-		o.SpoolLimit = int64(size)
-		if !ok || o.SpoolLimit < 1<<20 {
-			return errors.New("not a size of at least 1mb")
-		}
-		return nil
-	})
+	sizeFlag(f, &o.SpoolLimit, "spool-limit", "stop following while data of this `SIZE` is waiting (default 1gb)")
 	return o
 }
 
@@ -101,6 +138,7 @@ func (in *invocation) archive(ctx context.Context, o archive.Options, metricsAdd
 	} else {
 		o.Log = cmdline.NewLogger(terminal)
 	}
+	in.log = o.Log
 	archiver, err := archive.New(o)
 	if err != nil {
 		return err

@@ -28,6 +28,8 @@ type copier struct {
 	extendTTLs bool          // add ttlExtension to expiration times
 	overwrites bool          // the target may already have the keys
 	keepsKeys  bool          // a key that the target has is left alone, and passed to report.keyExists
+	stagesKeys bool          // a value that takes several commands is built under another name; see copyStaged
+	memory     *memoryGuard  // nil if the target may evict
 	onlyKeys   bool          // skip functions and search definitions
 
 	batches chan *keyBatch
@@ -106,8 +108,18 @@ func (c *copier) add(r *rdb.Record, readValue func(rdb.Visitor) error) error {
 	if r.Expire >= 0 && c.extendTTLs {
 		r.Expire = extended(r.Expire)
 	}
-	if r.Streamed {
-		return c.copyLarge(db, r, readValue)
+	inChunks := r.Streamed
+	if c.stagesKeys && c.isSplittableStream(r) {
+		inChunks, readValue = true, decoderOf(r)
+	}
+	if inChunks {
+		defer c.report.keys.Add(1)
+		if c.stagesKeys {
+			return c.copyStaged(c.clients[0], db, r, readValue)
+		}
+		marker := c.state.chunkMarker(c.clients[0].slot(r.Name), c.clients[0].isCluster())
+		_, err := c.copyLarge(c.clients[0], db, r, readValue, marker)
+		return err
 	}
 	if db != c.current.db {
 		c.dispatch()
@@ -140,15 +152,17 @@ func (c *copier) write(to *client, w *writer, p *keyBatch) error {
 		return err
 	}
 	for i := range n {
-		if kept[string(p.keys.Record(i).Name)] {
+		r := p.keys.Record(i)
+		if kept[string(r.Name)] {
+			c.report.keyExists(p.db, string(r.Name))
 			continue
 		}
-		checkLinks(p.keys.Record(i), c.scope, to, c.report)
-		if req := &reqs[i]; c.encode(to, w, p.keys.Record(i), req) {
+		checkLinks(r, c.scope, to, c.report)
+		if req := &reqs[i]; c.encode(to, w, r, req) {
 			all = append(all, req)
 		}
 	}
-	if err := to.do(p.db, all...); err != nil {
+	if err := c.memory.send(to, p.db, all...); err != nil {
 		return err
 	}
 	for i := range n {
@@ -161,7 +175,7 @@ func (c *copier) write(to *client, w *writer, p *keyBatch) error {
 			}
 			continue
 		}
-		if err := c.retry(to, w, p, i, reqs[i].replies[0].Str); err != nil {
+		if err := c.retry(to, w, p, i, firstError(&reqs[i])); err != nil {
 			return err
 		}
 	}
@@ -170,8 +184,7 @@ func (c *copier) write(to *client, w *writer, p *keyBatch) error {
 	return nil
 }
 
-// keptKeys returns the keys of a batch that must not be written. RESTORE refuses an existing key by itself, but the
-// other commands do not.
+// keptKeys returns the keys of a batch that must not be written. That saves sending their values.
 func (c *copier) keptKeys(to *client, p *keyBatch) (map[string]bool, error) {
 	if !c.keepsKeys {
 		return nil, nil
@@ -180,26 +193,46 @@ func (c *copier) keptKeys(to *client, p *keyBatch) (map[string]bool, error) {
 	for i := range names {
 		names[i] = string(p.keys.Record(i).Name)
 	}
-	return to.findExisting(p.db, names, c.report)
+	return to.findExisting(p.db, names)
 }
 
-// isExpired reports whether the only error in writing a key is that BLESS, the last command, found it expired.
+// isExpired reports whether the first error in writing a key is that BLESS or RENAMENX, at the end, found it expired.
 func isExpired(req *request) bool {
-	return req.replyIndexes[0] == req.n-1 && req.replies[0].Str == "ERR no such key"
+	return req.replyIndexes[0] == req.n-1 && firstError(req) == string(errNoKey)
+}
+
+// firstError returns the first error reply to a request, which may be inside the reply to EXEC.
+func firstError(req *request) string {
+	for _, v := range req.replies[0].Elems {
+		if v.IsError() {
+			return v.Str
+		}
+	}
+	return req.replies[0].Str
 }
 
 // encode fills in req with the commands that write a key, and reports whether it succeeded.
 func (c *copier) encode(to *client, w *writer, r *rdb.Record, req *request) bool {
 	from, count := len(w.script.Buf), w.script.N
+	name, isStaged := r.Name, c.keepsKeys && !w.restorable(r.Type)
+	if isStaged { // unlike RESTORE, ordinary commands would change a key that a client has just created
+		r = stagedRecord(r)
+		w.script.Add("MULTI")
+	}
 	err := w.record(r)
 	if err != nil && !errors.Is(err, rdb.ReasonEmptyKey) {
-		c.report.problem("%.100q was not copied: %v", r.Name, err)
+		c.report.problem("%.100q was not copied: %v", name, err)
 	}
 	if err != nil {
 		w.script.Buf, w.script.N = w.script.Buf[:from], count
 		return false
 	}
 	w.protect(r)
+	if isStaged {
+		w.script.Add("RENAMENX", r.Name, name)
+		w.script.Add("DEL", r.Name)
+		w.script.Add("EXEC")
+	}
 	req.slot = to.slot(r.Name)
 	req.text = w.script.Buf[from:]
 	req.n = w.script.N - count
@@ -224,7 +257,7 @@ func (c *copier) retry(to *client, w *writer, p *keyBatch, i int, reason string)
 		if len(req.replies) == 0 || isExpired(req) {
 			return nil
 		}
-		reason = req.replies[0].Str
+		reason = firstError(req)
 	}
 	c.report.problem("%.100q was not copied: %s", r.Name, reason)
 	return nil
@@ -232,22 +265,20 @@ func (c *copier) retry(to *client, w *writer, p *keyBatch, i int, reason string)
 
 // copyLarge writes a large value in chunks. Each chunk must be applied exactly once, because repeating a command such
 // as RPUSH would duplicate elements. A chunk is therefore a transaction that also sets a marker key, which shows after
-// a lost connection whether the chunk was applied.
-func (c *copier) copyLarge(db int, r *rdb.Record, readValue func(rdb.Visitor) error) error {
-	to := c.clients[0]
-	defer c.report.keys.Add(1)
-	if c.keepsKeys {
-		if kept, err := to.findExisting(db, []string{string(r.Name)}, c.report); err != nil || len(kept) > 0 {
-			return err
-		}
-	}
+// a lost connection whether the chunk was applied. copyLarge reports whether the target has accepted all chunks.
+func (c *copier) copyLarge(
+	to *client, db int, r *rdb.Record, readValue func(rdb.Visitor) error, markerKey string,
+) (bool, error) {
 	w := c.newWriter(to)
 	if r.Expire >= 0 && r.Expire <= time.Now().UnixMilli() {
 		w.overwrites = false // BLESS would fail, because the key will not exist
 	}
 	slot := to.slot(r.Name)
-	markerKey := c.state.chunkMarker(slot, to.isCluster())
 	name, rejection := string(r.Name), ""
+	witness := []byte(name)
+	if hasElementTTLs(r.Type) { // the key does not exist while all elements so far have expired
+		witness = []byte(markerKey)
+	}
 	err := w.writeStreamed(r, readValue, func() error {
 		req := &request{slot: slot, n: w.script.N + 3, marker: &marker{markerKey, newToken()}}
 		req.text = append(resp.AppendCommand(nil, "MULTI"), w.script.Buf...)
@@ -255,11 +286,14 @@ func (c *copier) copyLarge(db int, r *rdb.Record, readValue func(rdb.Visitor) er
 		req.text = resp.AppendCommand(req.text, "EXEC")
 		c.report.bytes.Add(int64(len(w.script.Buf)))
 		w.script.Buf, w.script.N = w.script.Buf[:0], 0
-		if err := to.do(db, req); err != nil {
+		if c.stagesKeys { // the next chunk fails if the key has been evicted or flushed in between
+			w.script.Add("RENAME", witness, witness)
+		}
+		if err := c.memory.send(to, db, req); err != nil {
 			return err
 		}
 		if len(req.replies) > 0 && rejection == "" {
-			rejection = req.replies[0].String()
+			rejection = firstError(req)
 		}
 		return nil
 	})
@@ -271,9 +305,9 @@ func (c *copier) copyLarge(db int, r *rdb.Record, readValue func(rdb.Visitor) er
 		err = nil
 	}
 	if err != nil {
-		return err
+		return false, err
 	}
-	return to.remove(db, []string{markerKey})
+	return rejection == "", to.remove(db, []string{markerKey})
 }
 
 // copyOptions are the options for reading an RDB file whose keys are copied. A module value can be written only with

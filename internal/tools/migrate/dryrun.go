@@ -229,7 +229,7 @@ func (d *dryRun) examineKeys(db int, size dbSize, keys []string) error {
 		if d.Scan {
 			d.report.inexact(k.name, inexact)
 		}
-		d.examineValue(r, func(v rdb.Visitor) error { return new(rdb.Decoder).Record(r, v) })
+		d.examineValue(r, decoderOf(r))
 	}
 	if err != nil || !d.source.noEvict || d.to.noEvict {
 		return err

@@ -143,7 +143,7 @@ func (m *migration) copyMissingKeys() error {
 		return fmt.Errorf("--missing-keys: %s is not an RDB file", m.From)
 	}
 	m.Once = true
-	m.keepsKeys = true
+	m.keepsKeys, m.stagesKeys = true, true
 	m.report.expectsExisting = true
 	s := &stream{state: stateKeys(stateKeyPrefix + newToken())}
 	if s.target, err = newClient(m.To, "", m.RetryTimeout, m.report.logf); err != nil {
@@ -153,7 +153,7 @@ func (m *migration) copyMissingKeys() error {
 	if s.checkpoint.Evicted, err = s.target.evicted(); err != nil {
 		return err
 	}
-	in := rdb.NewReader(buffered, copyOptions)
+	in := rdb.NewReader(buffered, s.target.loadOptions())
 	if err := m.copy(s, in); err != nil {
 		return fmt.Errorf("%s: %w", m.From, err)
 	}

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -101,6 +102,13 @@ func (c *copier) copyLibrary(code string) error {
 	if !c.clients[0].hasFunctions() {
 		c.report.problem("a function library was not copied: the target is older than Redis 7.0")
 		return nil
+	}
+	if c.keepsKeys {
+		byMaster, err := c.clients[0].libraries()
+		differs := func(all libraries) bool { return cmp.Or(all[LibraryName(code)], code) != code }
+		if err != nil || slices.ContainsFunc(byMaster, differs) {
+			return err
+		}
 	}
 	return c.clients[0].changeFunctions(c.report, "FUNCTION", "LOAD", code)
 }

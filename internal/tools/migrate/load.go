@@ -4,46 +4,87 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/tools/remote"
 )
 
-// Load writes the keys, functions and search definitions of an RDB file to a server that may be in use. produce must
-// write the file, and is called twice. The first time, Load only checks that the target can store everything and,
-// unless replace is set, that nothing would be overwritten. Each problem is written to problems, and the error is then
-// ErrProblems. A key that a client creates after that check is kept, and is a problem too. wrote reports whether Load
-// began to write to the target.
-func Load(
-	to *remote.Server, replace bool, problems io.Writer, produce func(io.Writer) error,
-) (wrote bool, err error) {
-	o := &Options{To: new(Endpoint), Once: true, Replace: replace, RetryTimeout: time.Minute}
-	o.To.Server = *to
-	o.Scope.withState = true
-	m := &migration{Options: o, report: &report{out: problems}, keepsKeys: !replace}
-	m.search = &searchCopier{scope: &o.Scope, report: m.report, copied: newDefinitions(), targetInUse: true}
+// A ConflictPolicy says what happens to a key, a function library or a search definition that the target already has.
+type ConflictPolicy string
+
+// The policies. Equal libraries and definitions are no conflict.
+const (
+	FailOnConflict    ConflictPolicy = "fail" // nothing is written
+	KeepOnConflict    ConflictPolicy = "keep"
+	ReplaceOnConflict ConflictPolicy = "replace"
+)
+
+// LoadOptions configure Load.
+type LoadOptions struct {
+	Target        *remote.Server
+	OnConflict    ConflictPolicy
+	DryRun        bool // only check
+	AllowEviction bool // do not check the target's memory
+
+	Produce func(io.Writer) error // writes the RDB file; called once for the check, and once more for the writing
+	// Expansion returns the bytes of memory that a byte of the file takes in a server. It is called after Produce.
+	Expansion func() float64
+
+	Problems  io.Writer
+	Conflicts io.Writer // receives a line for each conflict; may be nil
+}
+
+// A LoadResult says what Load has done, or would do.
+type LoadResult struct {
+	Conflicts int64 // the keys that the target already had
+	Wrote     bool  // Load has begun to write to the target
+}
+
+// Load writes the keys, functions and search definitions of an RDB file to a server that may be in use. It first checks
+// that the target can store everything without evicting keys, and looks for conflicts. Each problem is written to
+// o.Problems, and the error is then ErrProblems. A key that a client creates after the check is a conflict too.
+//
+// Each key appears as a whole, so an interrupted Load can be repeated with KeepOnConflict.
+func Load(o LoadOptions) (result LoadResult, err error) {
+	replace := o.OnConflict == ReplaceOnConflict
+	options := &Options{To: new(Endpoint), Once: true, Replace: replace, RetryTimeout: time.Minute}
+	options.To.Server = *o.Target
+	options.Scope.withState = true
+	r := &report{out: o.Problems, expectsExisting: o.OnConflict != FailOnConflict, conflicts: o.Conflicts}
+	m := &migration{Options: options, report: r, keepsKeys: !replace, stagesKeys: true}
+	m.search = &searchCopier{scope: &options.Scope, report: r, copied: newDefinitions(), targetInUse: true,
+		keepsExisting: !replace}
 	s := &stream{state: stateKeys(stateKeyPrefix + newToken())}
 	m.streams = []*stream{s}
-	if s.target, err = newClient(m.To, "", m.RetryTimeout, m.report.logf); err != nil {
-		return false, fmt.Errorf("target: %w", err)
+	if s.target, err = newClient(m.To, "", m.RetryTimeout, r.logf); err != nil {
+		return result, fmt.Errorf("target: %w", err)
 	}
 	defer s.close()
-	if err := m.result(m.checkLoad(s.target, produce)); err != nil {
-		return false, err
+	defer func() { result.Conflicts = r.existing.Load() }()
+	if err := m.result(m.checkLoad(s.target, o)); err != nil || o.DryRun {
+		return result, err
 	}
 	if s.checkpoint.Evicted, err = s.target.evicted(); err != nil {
-		return false, err
+		return result, err
 	}
-	if err := consume(produce, func(in *rdb.Reader) error { return m.copy(s, in) }); err != nil {
-		return true, err
+	result.Wrote = true
+	if err := consume(s.target, o.Produce, func(in *rdb.Reader) error { return m.copy(s, in) }); err != nil {
+		return result, err
 	}
-	return true, m.result(s.checkEvictions())
+	err = s.checkEvictions()
+	if err != nil && o.AllowEviction {
+		r.warn("%v", err)
+		err = nil
+	}
+	return result, m.result(err)
 }
 
 // consume lets read read the RDB file that produce writes. It returns the error of the one that fails first.
-func consume(produce func(io.Writer) error, read func(*rdb.Reader) error) error {
+func consume(to *client, produce func(io.Writer) error, read func(*rdb.Reader) error) error {
 	r, w := io.Pipe()
 	produced := make(chan error)
 	go func() {
@@ -51,7 +92,7 @@ func consume(produce func(io.Writer) error, read func(*rdb.Reader) error) error 
 		w.CloseWithError(err)
 		produced <- err
 	}()
-	err := read(rdb.NewReader(r, copyOptions))
+	err := read(rdb.NewReader(r, to.loadOptions()))
 	r.Close()
 	if produceErr := <-produced; produceErr != nil && !errors.Is(produceErr, io.ErrClosedPipe) {
 		return produceErr
@@ -59,8 +100,23 @@ func consume(produce func(io.Writer) error, read func(*rdb.Reader) error) error 
 	return err
 }
 
-// checkLoad reports what the target cannot store, and what would be overwritten without permission.
-func (m *migration) checkLoad(to *client, produce func(io.Writer) error) error {
+// loadOptions returns copyOptions, but also buffers the streams that the target would accept in a RESTORE. No other
+// command recreates the pending entries of deleted messages.
+func (c *client) loadOptions() rdb.ReadOptions {
+	const framing = 64 << 10
+	options := copyOptions
+	options.MaxBufferedStream = options.MaxBufferedModule - framing
+	for _, parameter := range []string{"proto-max-bulk-len", "client-query-buffer-limit"} {
+		if reply, err := c.run(0, "", "CONFIG", "GET", parameter); err == nil && len(reply.Elems) == 2 {
+			limit, _ := strconv.Atoi(reply.Elems[1].Str) // with 0, streams are treated like other values
+			options.MaxBufferedStream = min(options.MaxBufferedStream, limit-framing)
+		}
+	}
+	return options
+}
+
+// checkLoad reports what the target cannot store, and the conflicts.
+func (m *migration) checkLoad(to *client, o LoadOptions) error {
 	if !m.To.FailsOver() && !to.isCluster() {
 		info, err := to.info(to.host, "replication")
 		if err != nil {
@@ -71,11 +127,10 @@ func (m *migration) checkLoad(to *client, produce func(io.Writer) error) error {
 		}
 	}
 	d := m.newDryRun(to)
-	c := &collisions{migration: m, to: to, search: newDefinitions()}
-	err := consume(produce, func(in *rdb.Reader) error {
-		if !m.Replace {
-			d.visit = func(r *rdb.Record) error { return c.add(in, r) }
-		}
+	c := &collisions{migration: m, to: to, search: newDefinitions(), demands: map[string]demand{}}
+	c.reportsKeys = o.DryRun || o.OnConflict != KeepOnConflict // otherwise the copier reports the keys that it keeps
+	err := consume(to, o.Produce, func(in *rdb.Reader) error {
+		d.visit = func(r *rdb.Record) error { return c.add(in, r) }
 		return d.examineSnapshot(in)
 	})
 	if err != nil {
@@ -84,6 +139,11 @@ func (m *migration) checkLoad(to *client, produce func(io.Writer) error) error {
 	for db := range d.databases {
 		if err := to.checkTargetDB(db); err != nil {
 			m.report.problem("%v", err)
+		}
+	}
+	if !o.AllowEviction {
+		if m.memory, err = checkMemory(to, c.demands, o.Expansion(), m.report); err != nil {
+			return err
 		}
 	}
 	return d.checkSupport()
@@ -95,8 +155,12 @@ type collisions struct {
 	to        *client
 	db        int
 	keys      []string // keys of db that are not checked yet
+	offsets   []int64  // where the value of each starts in the file
 	libraries []string // their code
 	search    *definitions
+
+	reportsKeys bool
+	demands     map[string]demand // by master
 }
 
 // add handles the record that in has just returned.
@@ -104,28 +168,44 @@ func (c *collisions) add(in *rdb.Reader, r *rdb.Record) (err error) {
 	switch r.Kind {
 	case rdb.RecordKey:
 		if int(r.DB) != c.db || len(c.keys) == keyBatchKeys {
-			err = c.checkKeys()
+			err = c.checkKeys(r.ValueAt)
 		}
 		c.db = int(r.DB)
 		c.keys = append(c.keys, string(r.Name))
+		c.offsets = append(c.offsets, r.ValueAt)
 	case rdb.RecordFunction:
 		c.libraries = append(c.libraries, string(r.Aux))
 	case rdb.RecordAux:
 		err = c.search.addRecord(in, r)
 	case rdb.RecordEnd:
-		err = errors.Join(c.checkKeys(), c.checkLibraries(), c.checkIndexes())
+		err = errors.Join(c.checkKeys(in.Offset()), c.checkLibraries(), c.checkIndexes())
 	}
 	return err
 }
 
-func (c *collisions) checkKeys() error {
-	_, err := c.to.findExisting(c.db, c.keys, c.report)
-	c.keys = c.keys[:0]
+// checkKeys looks for c.keys in the target. The last of them ends at about the offset end of the file.
+func (c *collisions) checkKeys(end int64) error {
+	existing, err := c.to.findExisting(c.db, c.keys)
+	var replaced map[string]int64
+	if err == nil && c.Replace {
+		replaced, err = c.to.memoryUsage(c.db, slices.Collect(maps.Keys(existing)))
+	}
+	c.offsets = append(c.offsets, end)
+	for i, key := range c.keys {
+		if freed, isKnown := replaced[key]; isKnown || !existing[key] {
+			host := c.to.masterOf([]byte(key))
+			c.demands[host] = c.demands[host].plus(c.offsets[i+1]-c.offsets[i], freed)
+		}
+		if existing[key] && c.reportsKeys {
+			c.report.keyExists(c.db, key)
+		}
+	}
+	c.keys, c.offsets = c.keys[:0], c.offsets[:0]
 	return err
 }
 
-// findExisting returns the keys that exist, and passes each to keyExists.
-func (c *client) findExisting(db int, keys []string, r *report) (map[string]bool, error) {
+// findExisting returns the keys that exist.
+func (c *client) findExisting(db int, keys []string) (map[string]bool, error) {
 	existing := map[string]bool{}
 	replies, err := c.each(db, keys, func(key string) []string { return []string{"EXISTS", key} })
 	for i, v := range replies {
@@ -133,7 +213,6 @@ func (c *client) findExisting(db int, keys []string, r *report) (map[string]bool
 			err = remote.ReplyError(v.Str)
 		} else if v.Int != 0 {
 			existing[keys[i]] = true
-			r.keyExists(db, keys[i])
 		}
 	}
 	if err != nil {
@@ -144,8 +223,29 @@ func (c *client) findExisting(db int, keys []string, r *report) (map[string]bool
 
 func (r *report) keyExists(db int, key string) {
 	r.existing.Add(1)
+	r.listConflict("key %d %q", db, key)
 	if !r.expectsExisting {
-		r.problem("the key %.100q exists in database %d; --replace overwrites it", key, db)
+		r.problem("the key %.100q exists in database %d"+conflictAdvice, key, db)
+	}
+}
+
+// definitionDiffers reports that the target has another library, index or alias of the given name.
+func (r *report) definitionDiffers(kind, name string) {
+	r.once(r.listConflict, "%s %q", kind, name)
+	if r.expectsExisting {
+		r.once(r.notice, "the target has another %s %.100q", kind, name)
+	} else {
+		r.once(r.problem, "another %s %.100q exists"+conflictAdvice, kind, name)
+	}
+}
+
+const conflictAdvice = "; choose --on-conflict keep or replace"
+
+func (r *report) listConflict(format string, args ...any) {
+	if r.conflicts != nil {
+		r.mu.Lock()
+		defer r.mu.Unlock()
+		fmt.Fprintf(r.conflicts, format+"\n", args...)
 	}
 }
 
@@ -158,7 +258,7 @@ func (c *collisions) checkLibraries() error {
 		for name, code := range existing {
 			differs := func(ours string) bool { return LibraryName(ours) == name && ours != code }
 			if slices.ContainsFunc(c.libraries, differs) {
-				c.report.once(c.report.problem, "another function library %q exists; --replace overwrites it", name)
+				c.report.definitionDiffers("library", name)
 			}
 		}
 	}
@@ -175,12 +275,12 @@ func (c *collisions) checkIndexes() error {
 	}
 	for name, ours := range c.search.indexes {
 		if theirs, ok := existing.indexes[name]; ok && !sameIndex(ours, theirs) {
-			c.report.problem("another search index %.100q exists; --replace overwrites it", name)
+			c.report.definitionDiffers("index", name)
 		}
 	}
 	for alias, ours := range c.search.aliases {
 		if theirs, ok := existing.aliases[alias]; ok && ours != theirs {
-			c.report.problem("the alias %.100q names another index; --replace overwrites it", alias)
+			c.report.definitionDiffers("alias", alias)
 		}
 	}
 	return nil

@@ -24,7 +24,8 @@ type report struct {
 	changes     atomic.Int64 // replayed so far
 	existing    atomic.Int64 // those of keys that were left alone, because the target has them
 
-	expectsExisting bool // such keys are not problems
+	expectsExisting bool      // such keys are not problems
+	conflicts       io.Writer // receives a line for each; may be nil
 
 	mu       sync.Mutex // guards the fields below
 	out      io.Writer

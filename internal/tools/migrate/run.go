@@ -56,7 +56,9 @@ type migration struct {
 	search          *searchCopier
 	copiedLibraries libraries // the source's libraries in the last pass of --scan
 
-	keepsKeys bool // see copier
+	// See copier.
+	keepsKeys, stagesKeys bool
+	memory                *memoryGuard
 }
 
 // stream holds the state for migrating the data of one source master.
@@ -396,7 +398,7 @@ func (m *migration) copy(s *stream, in *rdb.Reader) error {
 func (m *migration) newCopier(n stateKeys, extendTTLs, overwrites bool) (*copier, error) {
 	c := &copier{state: n, scope: &m.Scope, report: m.report, limit: &limiter{perSecond: m.KeysPerSecond},
 		readLimit: &limiter{perSecond: m.BytesPerSecond}, extendTTLs: extendTTLs, overwrites: overwrites,
-		keepsKeys: m.keepsKeys, onlyKeys: m.MissingKeys}
+		keepsKeys: m.keepsKeys, stagesKeys: m.stagesKeys, memory: m.memory, onlyKeys: m.MissingKeys}
 	for i := range 1 + copyWorkers {
 		to, err := newClient(m.To, fmt.Sprintf("%s/%d", n, i), m.RetryTimeout, m.report.logf)
 		if err != nil {

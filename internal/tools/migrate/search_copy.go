@@ -24,9 +24,10 @@ type searchCopier struct {
 
 	// provisional means that the definitions will be read from the source again at the cutover, so a failure until then
 	// is not a problem.
-	provisional bool
-	targetInUse bool         // applications use the target already, as after a cutover
-	copied      *definitions // the names that this process has created in the target
+	provisional   bool
+	targetInUse   bool         // applications use the target already, as after a cutover
+	keepsExisting bool         // add leaves the indexes and aliases of the target alone
+	copied        *definitions // the names that this process has created in the target
 }
 
 // selected reports whether the migration includes the definitions, which belong to database 0.
@@ -77,7 +78,8 @@ func (s *searchCopier) add(to *client, want *definitions, atCutover bool) error 
 	}
 	var commands [][]string
 	for _, name := range slices.Sorted(maps.Keys(want.indexes)) {
-		switch {
+		switch _, exists := got.indexes[name]; {
+		case exists && s.keepsExisting:
 		case want.namesOnly:
 			s.fail(name, unreadableIndex)
 		case !sameIndex(want.indexes[name], got.indexes[name]):
@@ -85,7 +87,9 @@ func (s *searchCopier) add(to *client, want *definitions, atCutover bool) error 
 		}
 	}
 	for alias, index := range want.aliases {
-		commands = append(commands, []string{"FT.ALIASUPDATE", alias, index})
+		if _, exists := got.aliases[alias]; !exists || !s.keepsExisting {
+			commands = append(commands, []string{"FT.ALIASUPDATE", alias, index})
+		}
 	}
 	for name, words := range want.dictionaries {
 		commands = append(commands, slices.AppendSeq([]string{"FT.DICTADD", name}, maps.Keys(words)))

@@ -28,6 +28,8 @@ type Server struct {
 	DB             int
 	TLS            bool
 	TLSConfig      *tls.Config // used if TLS is set
+
+	SentinelUser, SentinelPassword string // the login for the Sentinels, if they have their own
 }
 
 // Parse parses a server address in one of these forms:
@@ -129,11 +131,12 @@ func (s *Server) Connect(host string) (net.Conn, error) {
 	return tls.Client(raw, config), nil
 }
 
-// DialSentinel connects to a Sentinel. It first tries without credentials, because Sentinels often have no password
-// even when the monitored servers do.
+// DialSentinel connects to a Sentinel. Unless the Sentinels have their own login, it first tries without credentials,
+// because Sentinels often have no password even when the monitored servers do.
 func (s *Server) DialSentinel(host string) (*Conn, error) {
-	c, err := (&Server{TLS: s.TLS, TLSConfig: s.TLSConfig}).Dial(host)
-	if err != nil {
+	sentinel := &Server{User: s.SentinelUser, Password: s.SentinelPassword, TLS: s.TLS, TLSConfig: s.TLSConfig}
+	c, err := sentinel.Dial(host)
+	if err != nil && s.SentinelPassword == "" {
 		c, err = s.Dial(host)
 	}
 	return c, err

@@ -132,3 +132,17 @@ func readSlots(v resp.Value, addr string) (ranges []SlotRange, err error) {
 	slices.SortFunc(ranges, func(a, b SlotRange) int { return a.First - b.First })
 	return ranges, nil
 }
+
+// Masters returns the addresses of all masters.
+func (s *Endpoint) Masters() (hosts []string, err error) {
+	ranges, err := s.SlotMap()
+	if err == nil && ranges == nil {
+		host, err := s.FindMaster()
+		return []string{host}, err
+	}
+	for _, r := range ranges {
+		hosts = append(hosts, r.Host)
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts), err
+}

@@ -1,9 +1,9 @@
 // Package archive follows a source as a replica does, and records bases and the replication stream in a repository.
 //
 //	         INFO, CLUSTER NODES
-//	master ───────────────────────> watch ──> status ──> slot maps ──────────┐
-//	server ── stream ──> recorder ──> buffer on disk ──> sealer ──> segments ─┴─> spool ──> repository
-//	server ── snapshot ──> base ──────────────────────────────────────────────────────────> repository
+//	master ───────────────────────> watch ──> claims ──────┐
+//	server ── stream ──> recorder ──> buffer on disk ──> sealer ──> segments ──> spool ──> repository
+//	server ── snapshot ──> base ──> buffer on disk ──────────────────────────────────────> repository
 //
 // Each shard has its own goroutines. The recorder never waits for compression or for the repository, so the server's
 // output buffer does not grow. When too much is waiting, it disconnects, and later continues from the backlog. Bases
@@ -13,7 +13,8 @@
 //
 // The stream has no times, so a write is dated by its arrival. To know how exact that is, watch asks the master
 // for its offset several times a second. Once the stream has reached that offset, it contains all writes before the
-// question. This covers idle periods, and reveals when the recorder is catching up.
+// question. This covers idle periods, and reveals when the recorder is catching up. While no shard has
+// writes, the segments that say so become rare; see Archiver.heartbeat.
 //
 // # Redis and Valkey
 //
@@ -42,9 +43,18 @@ import (
 // PasswordVariable is the environment variable for the source's password.
 const PasswordVariable = "REDIS_BACKUP_SOURCE_PASSWORD"
 
-// Privileges are the ACL rules that the source's user needs. In a Raft group, +raft|status also lets the program find
-// the other nodes before the leader fails. Other servers would reject that rule.
-const Privileges = "+psync +replconf +ping +info +client|setname +cluster|slots +cluster|nodes +cluster|myshardid"
+// Privileges are the ACL rules that the source's user needs on any server.
+const Privileges = "+psync +replconf +ping +info +client|setname +cluster|slots +cluster|nodes"
+
+// FurtherPrivileges describes the rules that some servers need and others reject.
+const FurtherPrivileges = "+cluster|myshardid in a cluster, except on Redis 7.0, and +raft|status in a Raft group"
+
+// MaxHeartbeatInterval is the longest time between two segments of an idle source, unless Options.UploadInterval is
+// longer.
+const MaxHeartbeatInterval = 5 * time.Minute
+
+// testObject is the name under which the program tries out what the store allows.
+const testObject = "write-test"
 
 const (
 	// askTimeout limits the wait for a server's reply, other than on a replication link.
@@ -59,16 +69,21 @@ const (
 
 // Options configure an Archiver.
 type Options struct {
-	Source     remote.Server
-	Store      store.Store
-	Recipients []string // as for repository.NewWriter
+	Source    remote.Server
+	Store     store.Store
+	Configure func(*repository.Config) // applies the options that the user has given
+	Once      bool                     // take a base of each shard, and stop
 
 	Spool      string // a directory that is used only for this Store; several processes may share it
 	SpoolLimit int64  // in bytes
 
-	Retention     time.Duration // 0 keeps everything
-	BaseInterval  time.Duration
-	MergeInterval time.Duration // also that of pruning
+	UploadInterval time.Duration
+	BaseInterval   time.Duration
+	MergeInterval  time.Duration // also that of pruning
+
+	// Verify checks the latest state, and reports whether it has gone as far as restoring it.
+	Verify         func(context.Context) (restored bool, err error)
+	VerifyInterval time.Duration // 0 for never
 
 	Log *slog.Logger
 }
@@ -76,19 +91,31 @@ type Options struct {
 // An Archiver backs up one source.
 type Archiver struct {
 	Options
-	source     *topology.Endpoint
-	sourceName string
-	repo       *repository.Repository
-	bases      *repository.Writer
-	spool      *spool
-	started    time.Time
+	source       *topology.Endpoint
+	addresses    []string
+	repo         *repository.Repository
+	bases        *repository.Writer
+	spool        *spool
+	incarnations incarnations
+	started      time.Time
 
-	baseTurns   chan struct{}           // has an element for each base that is being transferred
-	checkSoon   chan struct{}           // wakes maintain
-	fail        context.CancelCauseFunc // ends Run with an error
-	hasAnswered atomic.Bool             // the source has answered a command
-	hasFollowed atomic.Bool             // a server has accepted a handshake
-	failures    atomic.Int64            // of merging and pruning
+	baseTurns   chan struct{}                     // has an element for each base that is being transferred
+	checkSoon   chan struct{}                     // wakes maintain
+	fail        context.CancelCauseFunc           // ends Run with an error
+	hasAnswered atomic.Bool                       // the source has answered a command
+	hasFollowed atomic.Bool                       // a server has accepted a handshake
+	failures    atomic.Int64                      // of merging and pruning
+	rivals      atomic.Int64                      // the timelines that await an operator's decision
+	activity    atomic.Pointer[time.Time]         // when a shard last had something to record
+	config      atomic.Pointer[repository.Config] // not nil once a shard runs
+	verified    atomic.Pointer[verification]      // nil until there is one
+
+	configMu  sync.Mutex // serializes list
+	hasJoined atomic.Bool
+
+	// These belong to maintain.
+	mayDelete      bool
+	noteAppendOnly sync.Once
 
 	running sync.WaitGroup // the shards
 	mu      sync.Mutex
@@ -100,18 +127,17 @@ type Archiver struct {
 func New(o Options) (*Archiver, error) {
 	a := &Archiver{
 		Options: o, source: &topology.Endpoint{Server: o.Source, Timeout: askTimeout},
-		sourceName: nameSource(&o.Source),
-		started:    time.Now(), baseTurns: make(chan struct{}, maxBases), checkSoon: make(chan struct{}, 1),
-		shards: map[string]*shard{},
+		addresses: Addresses(&o.Source),
+		bases:     repository.NewWriter(bufferedStore{o.Store, o.Spool, o.SpoolLimit / maxBases}),
+		started:   time.Now(), baseTurns: make(chan struct{}, maxBases), checkSoon: make(chan struct{}, 1),
+		shards: map[string]*shard{}, incarnations: incarnations{byReplID: map[string]string{}},
 	}
+	a.noteActivity(a.started)
 	var err error
 	if a.repo, err = repository.Open(o.Store); err != nil {
 		return nil, err
 	}
-	if a.bases, err = repository.NewWriter(o.Store, a.sourceName, o.Recipients); err != nil {
-		return nil, err
-	}
-	if a.spool, err = openSpool(o, a.sourceName); err != nil {
+	if a.spool, err = openSpool(o); err != nil {
 		return nil, fmt.Errorf("cannot use the spool (see --spool): %w", err)
 	}
 	return a, nil
@@ -129,14 +155,24 @@ func (a *Archiver) Run(ctx context.Context) error {
 	var background sync.WaitGroup
 	defer background.Wait()
 	defer stopUploading()
-	background.Go(func() { a.spool.upload(uploading) })
 
 	following, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	a.fail = fail
-	background.Go(func() { a.maintain(following) })
-	a.follow(following)
-	if ctx.Err() == nil {
+	resumed := a.resume()
+	background.Go(func() { a.spool.upload(uploading, a.join) })
+	if ranges, ok := a.reach(following, resumed); ok {
+		if a.Once {
+			background.Go(func() { a.stopAfterBases(following) })
+		} else {
+			background.Go(func() { a.maintain(following) })
+		}
+		if a.VerifyInterval > 0 {
+			background.Go(func() { a.verifyRegularly(following) })
+		}
+		a.follow(following, ranges)
+	}
+	if (ctx.Err() == nil || a.Once) && !errors.Is(context.Cause(following), errDone) {
 		return context.Cause(following)
 	}
 	if err := a.spool.drain(stopTimeout); err != nil {
@@ -146,17 +182,44 @@ func (a *Archiver) Run(ctx context.Context) error {
 	return nil
 }
 
-// follow runs the shards until ctx is canceled and they have spooled everything.
-func (a *Archiver) follow(ctx context.Context) {
+// reach waits until the source answers and, unless the run has resumed, the repository has admitted it. It returns the
+// slots if the source is a cluster, and reports false if ctx is canceled first.
+func (a *Archiver) reach(ctx context.Context, resumed bool) ([]topology.SlotRange, bool) {
 	problems := problemLog{log: a.Log}
-	ranges, err := a.source.SlotMap()
-	for ; err != nil; ranges, err = a.source.SlotMap() {
-		a.report(&problems, "cannot reach the source", err)
-		if !sleep(ctx, retryInterval) {
-			return
+	for delay := time.Duration(0); sleep(ctx, delay); delay = retryInterval {
+		ranges, err := a.source.SlotMap()
+		if err != nil {
+			a.report(&problems, "cannot reach the source", err)
+			continue
+		}
+		a.hasAnswered.Store(true)
+		if !resumed {
+			err = a.join(ctx)
+		}
+		if err == nil {
+			return ranges, true
+		}
+		if ctx.Err() == nil {
+			a.report(&problems, "cannot start before the repository has this source and these options", err)
 		}
 	}
-	a.hasAnswered.Store(true)
+	return nil, false
+}
+
+// errDone ends a run that was to take only one base of each shard.
+var errDone = errors.New("the bases are stored")
+
+func (a *Archiver) stopAfterBases(ctx context.Context) {
+	for sleep(ctx, retryInterval) {
+		shards := a.allShards()
+		if len(shards) > 0 && !slices.ContainsFunc(shards, func(s *shard) bool { return s.reached.Load() == nil }) {
+			a.fail(errDone)
+		}
+	}
+}
+
+// follow runs the shards until ctx is canceled and they have spooled everything.
+func (a *Archiver) follow(ctx context.Context, ranges []topology.SlotRange) {
 	if ranges != nil {
 		a.followCluster(ctx, ranges)
 		return
@@ -167,7 +230,7 @@ func (a *Archiver) follow(ctx context.Context) {
 
 // report logs a failure that will be retried, or ends Run if the source has never worked and never will.
 func (a *Archiver) report(problems *problemLog, message string, err error) {
-	if isPermanent(err) && !a.hasFollowed.Load() {
+	if a.Once || (isPermanent(err) && !a.hasFollowed.Load()) {
 		a.fail(a.withAdvice(err))
 		return
 	}
@@ -176,11 +239,10 @@ func (a *Archiver) report(problems *problemLog, message string, err error) {
 
 // checkStore returns an error unless the repository accepts objects.
 func (a *Archiver) checkStore(ctx context.Context) error {
-	const name = "write-test"
-	if err := a.Store.Put(ctx, name, strings.NewReader("")); err != nil {
+	if err := a.Store.Put(ctx, testObject, strings.NewReader("")); err != nil {
 		return fmt.Errorf("cannot write to the repository: %w", err)
 	}
-	_ = a.Store.Delete(ctx, name) // the credentials need not allow deleting
+	_ = a.Store.Delete(ctx, testObject) // the credentials need not allow deleting
 	return nil
 }
 
@@ -191,41 +253,23 @@ func (a *Archiver) allShards() []*shard {
 	return slices.SortedFunc(maps.Values(a.shards), func(s, t *shard) int { return strings.Compare(s.name, t.name) })
 }
 
-// maintain requests bases, merges and prunes, until ctx is canceled.
-func (a *Archiver) maintain(ctx context.Context) {
-	problems := problemLog{log: a.Log}
-	ticker := time.NewTicker(min(a.MergeInterval, a.BaseInterval))
-	defer ticker.Stop()
-	for tidied := time.Now(); ; {
-		select {
-		case <-ctx.Done():
-			return
-		case <-ticker.C:
-		case <-a.checkSoon:
-		}
-		err := a.checkBases(ctx)
-		if err == nil && time.Since(tidied) > a.MergeInterval/2 {
-			tidied = time.Now()
-			err = a.tidy(ctx)
-		}
-		if err != nil && ctx.Err() == nil {
-			a.failures.Add(1)
-			problems.warn("cannot maintain the repository", err)
-		}
-	}
-}
+func (a *Archiver) noteActivity(t time.Time) { a.activity.Store(&t) }
 
-// tidy merges and prunes.
-func (a *Archiver) tidy(ctx context.Context) error {
-	_, err := a.repo.MergeSpans(ctx, a.sourceName, time.Now(), a.MergeInterval, min(60*a.MergeInterval, time.Hour))
-	if a.Retention == 0 {
-		return err
+// heartbeat returns when a segment without writes is due, if it was opened at the given time. It records that the
+// state has lasted until then. The pauses double from the last activity on. They are the same for all shards, because
+// a restore of a cluster needs each of them to reach its time.
+func (a *Archiver) heartbeat(opened time.Time) time.Time {
+	activity := *a.activity.Load()
+	idle := opened.Sub(activity)
+	if idle < 0 {
+		return activity
 	}
-	pruned, pruneErr := a.repo.Prune(ctx, a.sourceName, time.Now(), a.Retention)
-	if len(pruned) > 0 {
-		a.Log.Info("pruned the repository", "objects", len(pruned))
+	for due := a.UploadInterval; due < MaxHeartbeatInterval; due *= 2 {
+		if due > idle {
+			return activity.Add(due)
+		}
 	}
-	return errors.Join(err, pruneErr)
+	return activity.Add(idle.Truncate(MaxHeartbeatInterval) + MaxHeartbeatInterval)
 }
 
 // problemLog logs a recurring failure once a minute.

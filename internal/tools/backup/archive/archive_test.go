@@ -1,44 +1,116 @@
 package archive
 
 import (
+	"context"
 	"fmt"
+	"io"
+	"log/slog"
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"vermilion/internal/tools/backup/repository"
+	"vermilion/internal/tools/backup/store"
 	"vermilion/internal/tools/remote"
 )
 
-func TestMergeClaims(t *testing.T) {
-	// Each claim is a name, an epoch and slots.
-	parse := func(claims string) map[string]clusterNode {
-		nodes := map[string]clusterNode{}
-		for claim := range strings.SplitSeq(claims, ";") {
-			f := strings.Fields(claim)
-			line := fmt.Sprintf("%s ::1:7000@17000,name myself - 0 0 %s connected %s", f[0], f[1], strings.Join(f[2:], " "))
-			_, n, err := remote.ParseNodes(line)
-			if err != nil {
-				t.Fatal(err)
-			}
-			nodes[f[0]] = clusterNode{Node: *n}
-		}
-		return nodes
+func parseNode(t *testing.T, id, flags, master, slots string) clusterNode {
+	line := fmt.Sprintf("%s ::1:7000@17000 myself,%s %s 0 0 1 connected %s", id, flags, master, slots)
+	_, n, err := remote.ParseNodes(strings.TrimSpace(line))
+	if err != nil {
+		t.Fatal(err)
 	}
-	gossip := parse("a 1 0-9;b 2 10-16383")
-	for own, want := range map[string]string{
-		"a 1 0-8;b 2 9 10-16383;c 0":              "map[a:[[0 8]] b:[[9 16383]]] [] true",
-		"a 1 0-9;b 2 9-16383":                     "map[a:[[0 8]] b:[[9 16383]]] [9] false",
-		"a 1 0-8":                                 "map[a:[[0 9]] b:[[10 16383]]] [] false",
-		"a 1 0-16383 [5->-c];c 0 [5-<-a] [6-<-a]": "map[a:[[0 16383]] c:[]] [5 6] true",
-		"a 1 0-16383 [5->-new]":                   "map[a:[[0 16383]] unreachable:[]] [5] true",
-	} {
-		m, isSettled := mergeClaims(parse(own), gossip)
-		if got := fmt.Sprint(m.Shards, m.Moving, isSettled); got != want {
-			t.Errorf("%s: got %s, want %s", own, got, want)
+	return clusterNode{Node: *n}
+}
+
+// A master claims only the slots that it had in both replies, and that neither end has marked as being migrated. The
+// marks may name a former master of the target.
+func TestMembership(t *testing.T) {
+	after := []clusterNode{
+		parseNode(t, "a", "master", "-", "1-10 [5->-demoted] [6->-dead] [20-<-b]"),
+		parseNode(t, "b", "master", "-", "0 11-16000 [7-<-unknown]"),
+		parseNode(t, "demoted", "slave", "b", ""), parseNode(t, "dead", "master,fail", "-", ""),
+	}
+	b := &status{asked: time.Now(), membership: membership{self: after[1].Node, nodes: []string{"dead", "b"}}}
+	m := membershipOf(parseNode(t, "a", "master", "-", "0-9 [3->-b]").Node, after, []*status{b})
+	got := fmt.Sprint(m.claim.Slots, repository.RangesOf(m.migrating["b"]), m.claim.Unassigned, m.claim.Peers)
+	if want := "[[1 2] [4 4] [8 9]] [[3 3] [5 7]] [[16001 16383]] [b]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+// A master that follows its own replica after a failover has not dissolved its shard.
+func TestRelease(t *testing.T) {
+	previous := &status{membership: membership{claim: repository.Claim{Peers: []string{"peer"}}}}
+	for master, want := range map[string]bool{"peer": true, "replica": false} {
+		s := &shard{name: "a", log: slog.New(slog.DiscardHandler), stop: func() {}}
+		s.noteRelease(&status{membership: membership{self: parseNode(t, "a", "slave", master, "").Node}}, previous)
+		if s.isEmpty.Load() != want || s.isDissolved.Load() != want {
+			t.Errorf("following its %s: want %t", master, want)
 		}
 	}
+}
+
+// Each segment gets the last claim before it and the first after it.
+func TestClaimQueue(t *testing.T) {
+	var q claimQueue
+	for i, epoch := range []uint64{1, 1, 2, 2, 3, 3} {
+		q.add("a", repository.Claim{Start: int64(10 * i), End: int64(10 * i), Epoch: epoch}, i != 5)
+	}
+	for i, want := range []string{"0-10 20-30 ", "0-10 20-30 40-40 ", "20-30 40-40 50-50 ", "50-50 "} {
+		got := ""
+		for _, c := range q.take("a", int64(15+20*i)) {
+			got += fmt.Sprintf("%d-%d ", c.Start, c.End)
+		}
+		if got != want {
+			t.Errorf("segment %d: got %q, want %q", i, got, want)
+		}
+	}
+}
+
+func TestHeartbeatsOfIdleSource(t *testing.T) {
+	a, start := &Archiver{Options: Options{UploadInterval: time.Second}}, time.Now()
+	a.noteActivity(start)
+	segments := 0
+	for now := start; now.Sub(start) < 24*time.Hour; now = a.heartbeat(now) {
+		segments++
+	}
+	if want := 9 + 24*12; segments != want {
+		t.Errorf("an idle day has %d segments, want %d", segments, want)
+	}
+}
+
+type stalledStore struct {
+	store.Store
+	resume chan struct{}
+}
+
+func (s stalledStore) Put(_ context.Context, _ string, r io.Reader) error {
+	<-s.resume
+	_, err := io.Copy(io.Discard, r)
+	return err
+}
+
+// A snapshot is read while its upload stalls, but only up to the limit.
+func TestBufferedStore(t *testing.T) {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		const limit = 1 << 20
+		stalled := stalledStore{resume: make(chan struct{})}
+		snapshot := &io.LimitedReader{R: strings.NewReader(strings.Repeat("x", 3*limit)), N: 3 * limit}
+		done := make(chan error)
+		go func() { done <- bufferedStore{stalled, dir, limit}.Put(t.Context(), "base", snapshot) }()
+		synctest.Wait()
+		if snapshot.N > 2*limit || snapshot.N < limit {
+			t.Errorf("%d bytes are unread during the stall", snapshot.N)
+		}
+		close(stalled.resume)
+		if err := <-done; err != nil || snapshot.N > 0 {
+			t.Errorf("%d bytes are unread at the end: %v", snapshot.N, err)
+		}
+	})
 }
 
 func TestResumePoint(t *testing.T) {
@@ -60,8 +132,8 @@ func TestResumePoint(t *testing.T) {
 		{"other", 300, 0, none},
 		{"", 0, 0, none},
 	} {
-		got := server.resumePoint(tip{repository.Position{ID: c.id, Offset: c.offset}, 3, c.dbSince})
-		want := tip{repository.Position{ID: c.id, Offset: c.want}, 3, c.dbSince}
+		got := server.resumePoint(tip{repository.Position{ID: c.id, Offset: c.offset}, 3, c.dbSince, 0})
+		want := tip{repository.Position{ID: c.id, Offset: c.want}, 3, c.dbSince, 0}
 		if c.want == none {
 			want = tip{}
 		}
@@ -89,16 +161,12 @@ func TestPacer(t *testing.T) {
 	}
 }
 
-// No object is uploaded together with an earlier one of its shard, or with an earlier slot map.
+// No object is uploaded together with an earlier one of its shard.
 func TestNextBatch(t *testing.T) {
-	for queue, want := range map[string]int{"a b c": 3, "a b a c": 2, "a all b": 2, "all all": 1} {
+	for queue, want := range map[string]int{"a b c": 3, "a b a c": 2} {
 		s := new(spool)
 		for shard := range strings.FieldsSeq(queue) {
-			kind := repository.KindSegment
-			if shard == "all" {
-				kind = repository.KindSlots
-			}
-			s.add(repository.Object{Kind: kind, Shard: shard}, nil)
+			s.add(repository.Object{Shard: shard}, nil)
 		}
 		if got := len(s.nextBatch()); got != want {
 			t.Errorf("%s: got %d objects, want %d", queue, got, want)
@@ -108,7 +176,7 @@ func TestNextBatch(t *testing.T) {
 
 // A long outage of the store leaves few objects, and segments are short again when they are gone.
 func TestSegmentsGrowWhileObjectsWait(t *testing.T) {
-	s := new(spool)
+	s := &spool{minInterval: time.Second}
 	start := time.Now()
 	now := start
 	for ; now.Sub(start) < 24*time.Hour; now = now.Add(s.interval(now)) {

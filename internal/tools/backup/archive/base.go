@@ -2,14 +2,15 @@ package archive
 
 import (
 	"bufio"
-	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"io"
-	"strconv"
 	"time"
 
 	"vermilion/internal/persist/rdb"
+	"vermilion/internal/replication"
 	"vermilion/internal/tools/backup/repository"
 	"vermilion/internal/tools/remote"
 	"vermilion/internal/tools/topology"
@@ -59,41 +60,52 @@ func (s *shard) snapshotDelay() time.Duration {
 	return delay
 }
 
-// checkBases requests a base for each shard whose newest one is old or outgrown, or that cannot be restored.
-func (a *Archiver) checkBases(ctx context.Context) error {
-	now := time.Now()
-	stored := map[*shard]repository.Position{} // before the listing, which must then lead to these
-	for _, s := range a.allShards() {
-		if p := s.storedPosition(); p.ID != "" {
-			stored[s] = p
+// checkBase requests a base if the newest one is old, outgrown or encrypted to other keys, or if the position stored
+// cannot be restored. That position was in the repository before the time listed, at which catalog was requested.
+func (s *shard) checkBase(
+	ctx context.Context, catalog *repository.Catalog, stored repository.Position, listed time.Time,
+) error {
+	base, err := repository.Retry(ctx, catalog, func(c *repository.Catalog) (repository.Object, error) {
+		base, ok := c.NewestBase(stored)
+		if !ok {
+			return base, &repository.UnavailableError{}
 		}
+		err := s.repo.CheckOnce(ctx, base)
+		if errors.Is(err, repository.ErrDamaged) {
+			s.baseErrors.Add(1)
+			s.log.Warn("a base is damaged; a new one will follow", "error", err.Error())
+			s.requestBase(time.Now())
+		}
+		return base, err
+	})
+	_, isIncomplete := errors.AsType[*repository.UnavailableError](err)
+	if err != nil && !isIncomplete {
+		return err
 	}
-	catalog, err := a.repo.Catalog(ctx)
-	for s, p := range stored {
-		if err == nil && !leadsTo(ctx, catalog, p) {
-			catalog, err = a.repo.Catalog(ctx) // a listing can miss segments that another process is merging
-		}
-		if err != nil {
-			break
-		}
-		t, _ := catalog.Tip(ctx, p.ID)
-		isBroken := !leadsTo(ctx, catalog, p)
-		s.noteCatalog(now, t.Base, isBroken)
-		age := now.Sub(t.Base.To)
-		if isBroken || age >= a.BaseInterval || (age >= minBaseAge && isOutgrown(t.Base, catalog)) {
-			select {
-			case s.baseDue <- now:
-			default:
-			}
-		}
+	isBroken := s.noteCatalog(listed, catalog, base, isIncomplete)
+	age := listed.Sub(base.To).Abs() // a base from a clock that was ahead must not put off the next one
+	isOld := age >= s.BaseInterval || (age >= minBaseAge && isOutgrown(base, catalog))
+	if isBroken || isOld || s.isForOtherKeys(base) {
+		s.requestBase(listed)
 	}
-	return err
+	return nil
 }
 
-// leadsTo reports whether p or a later position of its timeline can be restored.
-func leadsTo(ctx context.Context, catalog *repository.Catalog, p repository.Position) bool {
-	t, ok := catalog.Tip(ctx, p.ID)
-	return ok && t.Position.Offset >= p.Offset
+// isForOtherKeys reports whether the current recipients need another base than the newest one. They do not if this run
+// has taken one for them: a second writer with other recipients would otherwise be answered with base after base.
+func (s *shard) isForOtherKeys(base repository.Object) bool {
+	s.stateMu.Lock()
+	defer s.stateMu.Unlock()
+	want := s.config.Load().KeyID()
+	return base.KeyID != want && s.baseKeyID != want
+}
+
+// requestBase asks for a base, unless one is stored after the time decided.
+func (s *shard) requestBase(decided time.Time) {
+	select {
+	case s.baseDue <- decided:
+	default:
+	}
 }
 
 // isOutgrown reports whether the segments after a base are larger than it.
@@ -107,20 +119,23 @@ func isOutgrown(base repository.Object, catalog *repository.Catalog) bool {
 	return size > max(base.Size, minLogSize)
 }
 
-// noteCatalog records what a listing that began at the time listed says about the shard.
-func (s *shard) noteCatalog(listed time.Time, base repository.Object, isBroken bool) {
+// noteCatalog records what a listing that began at the time listed says about the shard. It reports whether the newest
+// state cannot be restored.
+func (s *shard) noteCatalog(listed time.Time, c *repository.Catalog, base repository.Object, isIncomplete bool) bool {
 	s.stateMu.Lock()
 	defer s.stateMu.Unlock()
 	if s.baseEnded.After(listed) {
-		return
+		return false
 	}
-	if isBroken && !s.isBroken {
+	if isIncomplete && !s.isBroken {
 		s.log.Warn("the repository lacks objects that the newest state needs; a new base will follow")
 	}
-	s.isBroken, s.baseTime = isBroken, base.To
+	precedesUnknown := base.End < s.unknown.Offset && c.LeadsTo(repository.Position{ID: base.ID}, s.unknown)
+	s.isBroken, s.baseTime = isIncomplete || precedesUnknown, base.To
+	return s.isBroken
 }
 
-// takeBases takes the bases that checkBases requests. They come over a second connection, so the log goes on.
+// takeBases takes the bases that requestBase asks for. They come over a second connection, so the log goes on.
 func (s *shard) takeBases(ctx context.Context) {
 	problems := problemLog{log: s.log}
 	for {
@@ -146,7 +161,7 @@ func (s *shard) takeBases(ctx context.Context) {
 }
 
 func (s *shard) takeExtraBase(ctx context.Context) error {
-	if err := s.checkStore(ctx); err != nil {
+	if err := cmp.Or(s.checkStore(ctx), s.join(ctx)); err != nil {
 		return err
 	}
 	l, err := s.dial(ctx, tip{})
@@ -168,10 +183,8 @@ func (s *shard) takeBase(ctx context.Context, l *link, onlySnapshot bool) (start
 		return tip{}, at, ctx.Err()
 	}
 	base := repository.Base{Shard: s.name, Initial: !onlySnapshot}
-	if base.Keys, err = countKeys(l.Conn); err != nil {
-		return tip{}, at, err
-	}
-	s.log.Info("taking a base", "server", l.server.host, "keys", base.Keys)
+	s.log.Info("taking a base", "server", l.server.host)
+	keyID := s.config.Load().KeyID()
 	began := time.Now()
 	err = s.transferBase(ctx, l, onlySnapshot, &base)
 	s.stateMu.Lock()
@@ -184,8 +197,12 @@ func (s *shard) takeBase(ctx context.Context, l *link, onlySnapshot bool) (start
 		return tip{}, at, err
 	}
 	s.baseTime, s.baseEnded = base.Time, time.Now()
-	s.covered, s.isBroken = later(s.covered, base.Time), false
-	return tip{base.Position, base.DB, base.Position.Offset}, base.Time, nil
+	s.baseKeyID = keyID
+	s.noteActivity(s.baseEnded) // so that the log reaches the base
+	s.covered = later(s.covered, base.Time)
+	offset := base.Position.Offset
+	s.isBroken = s.unknown.ID == base.Position.ID && s.unknown.Offset > offset
+	return tip{base.Position, base.DB, offset, offset - base.Unchanged}, base.Time, nil
 }
 
 // transferBase completes base and stores it.
@@ -208,35 +225,42 @@ func (s *shard) transferBase(ctx context.Context, l *link, onlySnapshot bool, ba
 	if err != nil && err != io.EOF {
 		return fmt.Errorf("receive a snapshot from %s: %w", l.server.host, err)
 	}
-	base.DB = streamDB(head)
+	// A snapshot can come from a replica, which cannot insert a SELECT into the stream.
+	aux := remote.Fields(rdb.PeekAux(head))
+	base.DB = int(max(aux.Int("repl-stream-db"), 0))
+	lineage := replication.ParseLineage(aux["repl-lineage"])
+	for i, t := range lineage.Timelines {
+		lineage.Timelines[i].ID = s.incarnations.of(t.ID)
+	}
+	if lineage.Current().ID == outcome.ID {
+		base.Unchanged = max(outcome.Offset-lineage.LastWrite, 0)
+	}
 	o, err := s.bases.PutBase(ctx, *base, in)
 	if err != nil {
 		return err
 	}
 	s.log.Info("stored a base", "position", base.Position.String(), "bytes", o.Size,
 		"duration", time.Since(base.Time).Round(time.Millisecond).String())
-	return nil
-}
-
-// streamDB returns the field repl-stream-db of the RDB file that starts with head. It matters if the snapshot comes
-// from a replica, which cannot insert a SELECT into the stream.
-func streamDB(head []byte) int {
-	r := rdb.NewReader(bytes.NewReader(head), rdb.ReadOptions{})
-	for {
-		record, err := r.Next()
-		if err != nil || record.Kind != rdb.RecordAux {
-			return 0
-		}
-		if string(record.Name) == "repl-stream-db" {
-			db, _ := strconv.Atoi(string(record.Aux))
-			return max(db, 0)
-		}
+	if onlySnapshot {
+		return nil
 	}
+	return s.recordEnds(ctx, *base, ancestors(outcome.ID, l.server, lineage))
 }
 
-func countKeys(c *remote.Conn) (int64, error) {
-	info, err := c.Info("keyspace")
-	return info.Keys(), err
+// ancestors returns up to where a snapshot of the timeline id has the writes of other timelines. Vermilion lists them
+// in the snapshot. Other servers know at most one, and only until they restart from an append-only file.
+func ancestors(id string, server *status, lineage replication.Lineage) (list []repository.Position) {
+	if lineage.Gap != 0 {
+		return nil
+	}
+	for _, t := range lineage.Timelines {
+		list = append(list, repository.Position{ID: t.ID, Offset: min(t.End, lineage.Current().End)})
+	}
+	previous := server.fields["master_replid2"]
+	if offset, _ := server.forkFrom(previous); list == nil && offset >= 0 && server.id == id {
+		list = append(list, repository.Position{ID: previous, Offset: offset})
+	}
+	return list
 }
 
 // progressReader counts and logs the bytes of a snapshot.

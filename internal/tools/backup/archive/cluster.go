@@ -47,7 +47,7 @@ func askNodes(c *remote.Conn, host string) ([]clusterNode, error) {
 	return nodes, nil
 }
 
-// cluster finds the shards of a cluster and records which slots they own.
+// cluster finds the shards of a cluster.
 type cluster struct {
 	*Archiver
 
@@ -58,7 +58,6 @@ type cluster struct {
 	stateMu    sync.Mutex
 	masters    map[string]shardMaster // by shard, according to gossip
 	discovered time.Time              // when all masters with slots last had a shard
-	mapped     time.Time              // the slot maps in the spool are complete up to this time
 }
 
 type shardMaster struct {
@@ -76,9 +75,6 @@ func (a *Archiver) followCluster(ctx context.Context, ranges []topology.SlotRang
 	a.mu.Lock()
 	a.cluster = c
 	a.mu.Unlock()
-	mapping, stopMapping := context.WithCancel(context.WithoutCancel(ctx)) // the last segments wait for it
-	var mapper sync.WaitGroup
-	mapper.Go(func() { c.mapSlots(mapping) })
 	problems := problemLog{log: a.Log}
 	for turn := 0; ctx.Err() == nil; turn++ {
 		if err := c.discover(ctx, c.hosts[turn%len(c.hosts)]); err != nil {
@@ -87,8 +83,6 @@ func (a *Archiver) followCluster(ctx context.Context, ranges []topology.SlotRang
 		sleep(ctx, discoveryInterval)
 	}
 	a.running.Wait()
-	stopMapping()
-	mapper.Wait()
 }
 
 // discover asks one node for the masters, and starts and stops shards accordingly.
@@ -126,23 +120,17 @@ func (c *cluster) discover(ctx context.Context, host string) error {
 	maps.DeleteFunc(c.masters, func(_ string, m shardMaster) bool { return time.Since(m.seen) > shardGrace })
 	absent := maps.Clone(c.masters)
 	for _, s := range c.allShards() {
-		if _, ok := absent[s.name]; !ok {
+		if _, ok := absent[s.name]; !ok && !s.isDissolved.Load() {
 			s.log.Info("the shard has left the cluster")
 			s.stop()
 		}
 		delete(absent, s.name)
 	}
 	for name := range absent {
-		if name != unknownShard {
-			c.startShard(ctx, name, func() (string, error) { return c.findMaster(name) })
-		}
+		c.startShard(ctx, name, func() (string, error) { return c.findMaster(name) })
 	}
 	return err
 }
-
-// unknownShard stands for the masters that have slots, but cannot be asked for their shard. It has no backup, so a
-// restore that needs these slots fails.
-const unknownShard = "unreachable"
 
 // nameMasters returns the masters among nodes by shard. It returns an error as well if one with slots is unreachable.
 func (c *cluster) nameMasters(nodes []clusterNode) (map[string]clusterNode, error) {
@@ -156,9 +144,6 @@ func (c *cluster) nameMasters(nodes []clusterNode) (map[string]clusterNode, erro
 		if err != nil {
 			if n.Slots != nil {
 				failure = err
-				unknown := masters[unknownShard]
-				unknown.Slots = append(unknown.Slots, n.Slots...)
-				masters[unknownShard] = unknown
 			}
 			continue
 		}
@@ -205,4 +190,10 @@ func (c *cluster) findMaster(shard string) (string, error) {
 		return m.host, nil
 	}
 	return "", errors.New("the shard has no master")
+}
+
+func (a *Archiver) knownCluster() *cluster {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.cluster
 }

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"cmp"
 	"fmt"
 	"net/http"
 	"strconv"
@@ -13,8 +14,14 @@ import (
 func (a *Archiver) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	set := metrics.NewSet()
 	add := func(name string, kind metrics.Kind, value any, labels ...string) {
-		if d, ok := value.(time.Duration); ok {
-			value = strconv.FormatFloat(d.Seconds(), 'f', 3, 64)
+		switch v := value.(type) {
+		case time.Duration:
+			value = strconv.FormatFloat(v.Seconds(), 'f', 3, 64)
+		case bool:
+			value = 0
+			if v {
+				value = 1
+			}
 		}
 		set.Add("redis_backup_"+name, kind, fmt.Sprint(value), labels...)
 	}
@@ -24,14 +31,18 @@ func (a *Archiver) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
 	add("spool_limit_bytes", metrics.Gauge, a.spool.limit)
 	add("upload_errors_total", metrics.Counter, a.spool.failures.Load())
 	add("maintenance_errors_total", metrics.Counter, a.failures.Load())
+	add("undecided_timelines", metrics.Gauge, a.rivals.Load())
+	if a.VerifyInterval > 0 {
+		last := cmp.Or(a.verified.Load(), &verification{Time: a.started})
+		add("verification_interval_seconds", metrics.Gauge, a.VerifyInterval)
+		add("verification_age_seconds", metrics.Gauge, time.Since(last.Time))
+		add("verification_failed", metrics.Gauge, last.Failed)
+		add("verification_restored", metrics.Gauge, last.Restored)
+	}
 	for _, s := range shards {
 		label := []string{"shard", s.name}
-		connected := 0
-		if s.linked.Load() {
-			connected = 1
-		}
 		add("shard_restorable_age_seconds", metrics.Gauge, s.age(), label...)
-		add("connected", metrics.Gauge, connected, label...)
+		add("connected", metrics.Gauge, s.linked.Load(), label...)
 		add("received_bytes_total", metrics.Counter, s.received.Load(), label...)
 		add("full_syncs_total", metrics.Counter, s.fullSyncs.Load(), label...)
 		add("base_errors_total", metrics.Counter, s.baseErrors.Load(), label...)

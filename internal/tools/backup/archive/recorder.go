@@ -19,6 +19,8 @@ import (
 const (
 	// A segment ends at the first boundary after spool.interval or maxSegmentSize bytes.
 	maxSegmentSize = 32 << 20
+	// maxMarks keeps the header of a segment below its limit.
+	maxMarks = 60_000
 	// maxUnsealed is the number of segments that may wait for compression.
 	maxUnsealed = 1024
 
@@ -97,6 +99,7 @@ func (r *recorder) run(ctx context.Context) error {
 
 	start := r.offset
 	s.linked.Store(true)
+	s.noteActivity(r.began)
 	wake(s.pollSoon)
 	err := r.receive(ctx)
 	r.link.Close()
@@ -131,6 +134,8 @@ func (r *recorder) receive(ctx context.Context) error {
 		case err != nil:
 			return err
 		case ctx.Err() == nil:
+		case r.shard.isDissolved.Load():
+			return nil
 		case stopped.IsZero():
 			stopped = now
 			wake(r.shard.pollSoon)
@@ -162,6 +167,7 @@ func (r *recorder) read(data []byte) (int, error) {
 
 // record adds data, which it overwrites, to the growing segment.
 func (r *recorder) record(data []byte, now time.Time) error {
+	r.scanner.renames = r.shard.config.Load().Renames
 	boundary, err := r.scanner.scan(data)
 	if err != nil {
 		return err
@@ -176,6 +182,17 @@ func (r *recorder) record(data []byte, now time.Time) error {
 			r.tip.DBSince, r.scanner.switched = r.tip.Offset, false
 		}
 		r.mark(now)
+		if id := r.shard.reopen.Swap(nil); id != nil && *id == r.tip.ID {
+			r.tip.LastWrite = r.tip.Offset
+		}
+	}
+	if r.scanner.wrote > 0 {
+		r.tip.LastWrite = r.offset + int64(r.scanner.wrote)
+		r.shard.noteActivity(now)
+		if r.scanner.unknown {
+			r.scanner.unknown = false
+			r.shard.noteUnknownCommand(repository.Position{ID: r.tip.ID, Offset: r.tip.LastWrite})
+		}
 	}
 	r.offset += int64(len(data))
 	r.arrived = now
@@ -222,10 +239,12 @@ func (r *recorder) tick(now time.Time) error {
 		s.reached.Store(nil)
 	} else {
 		s.reached.Store(r.reached)
+		s.noteIdle(r.tip, r.reached.asked)
 	}
 
 	size := r.tip.Offset - r.segment.Start
-	isDue := now.Sub(r.opened) >= s.spool.interval(now)
+	hasNews := r.tip.LastWrite > r.segment.Start || !now.Before(s.heartbeat(r.opened))
+	isDue := (hasNews && now.Sub(r.opened) >= s.spool.interval(now)) || len(r.segment.Marks) >= maxMarks
 	if (wasLate && !r.isLate) || isDue || size >= min(maxSegmentSize, s.spool.limit/8) {
 		r.cut()
 	}
@@ -237,7 +256,11 @@ func (r *recorder) tick(now time.Time) error {
 		return nil
 	}
 	r.acked = now
-	return r.link.acknowledge(r.tip.ID, min(s.storedPosition().Offset, r.tip.Offset))
+	offset := s.storedPosition().Offset
+	if offset >= r.tip.LastWrite { // only pings are waiting
+		offset = r.tip.Offset
+	}
+	return r.link.acknowledge(r.tip.ID, offset)
 }
 
 // checkMaster returns an error if the status of the master, which is newer than the link, speaks against the link.
@@ -285,8 +308,9 @@ func (r *recorder) cut() {
 func (r *recorder) emit() {
 	c := cut{Segment: r.segment, tip: r.tip}
 	c.End, c.EndDB = r.tip.Offset, r.tip.DB
+	c.Unchanged = r.tip.Offset - r.tip.LastWrite
 	if r.reached != nil {
-		c.covered, c.Keys = r.reached.asked, r.reached.keys
+		c.covered = r.reached.asked
 	}
 	r.unsealed <- c
 	r.open(c.To)
@@ -298,9 +322,7 @@ func (r *recorder) seal(data io.Reader) (deducted int64, err error) {
 	s := r.shard
 	isFirst := true
 	for c := range r.unsealed {
-		if !s.awaitSlotMap(c.To) {
-			return deducted, errors.New("the slot map cannot be recorded")
-		}
+		c.Claims = s.claimsFor(c.Segment)
 		o, err := s.spool.PutSegment(context.Background(), c.Segment, io.LimitReader(data, c.End-c.Start))
 		if err != nil {
 			return deducted, fmt.Errorf("write to the spool: %w", err)

@@ -1,9 +1,10 @@
 package archive
 
 import (
-	"bytes"
 	"errors"
 	"strconv"
+
+	"vermilion/internal/tools/backup/repository"
 )
 
 // errProtocol means that the replication stream is not a sequence of commands.
@@ -17,9 +18,14 @@ const maxLength = 1 << 40
 type scanner struct {
 	db       int  // the database that is selected at the last boundary
 	switched bool // set when db changes; the caller may clear it
+	wrote    int  // the length of the prefix of the last piece that ends with the last write; 0 if it has none
+	unknown  bool // set after a command that no restore can replay; the caller may clear it
+	renames  repository.Renames
 
 	selected      int // the database that is selected after the last complete command
 	inTransaction bool
+	isWrite       bool // a command since the last boundary may change data
+	isUnknown     bool // one of them is unknown
 
 	args     int64 // arguments of the current command that are not complete; 0 between commands
 	index    int   // of the current argument
@@ -28,8 +34,8 @@ type scanner struct {
 	body     int64 // unread bytes of the current argument, including its CRLF
 	isSelect bool
 
-	// word collects an argument that may matter, with its CRLF: a short command name, or the argument of SELECT.
-	word     [16]byte
+	// word collects an argument that may matter, with its CRLF: a command name, or the argument of SELECT.
+	word     [256]byte
 	wordLen  int
 	keepWord bool
 }
@@ -39,6 +45,7 @@ func newScanner(db int) *scanner { return &scanner{db: db, selected: db} }
 
 // scan consumes p and returns the length of its longest prefix that ends at a boundary, or 0 if there is none.
 func (s *scanner) scan(p []byte) (boundary int, err error) {
+	s.wrote = 0
 	for i := 0; i < len(p); {
 		if s.body == 0 {
 			n, err := s.header(p[i:])
@@ -67,6 +74,11 @@ func (s *scanner) scan(p []byte) (boundary int, err error) {
 		if s.args == 0 && !s.inTransaction {
 			s.switched = s.switched || s.db != s.selected
 			boundary, s.db = i, s.selected
+			if s.isWrite {
+				s.wrote = i
+				s.unknown = s.unknown || s.isUnknown
+				s.isWrite, s.isUnknown = false, false
+			}
 		}
 	}
 	return boundary, nil
@@ -105,22 +117,32 @@ func (s *scanner) endHeader() {
 	s.body = s.number + int64(len("\r\n"))
 	s.wordLen = 0
 	s.keepWord = s.body <= int64(len(s.word)) && (s.index == 0 || s.isSelect)
+	if s.index == 0 && !s.keepWord {
+		s.isWrite, s.isUnknown = true, true
+	}
 }
 
 // noteWord applies a command name, or the argument of SELECT.
 func (s *scanner) noteWord(word []byte) (err error) {
-	switch {
-	case s.index > 0:
+	if s.index > 0 {
 		if s.selected, err = strconv.Atoi(string(word)); err != nil {
 			return errProtocol
 		}
-	case len(word) < len("EXEC"): // the common case of SET and DEL
-	case bytes.EqualFold(word, []byte("SELECT")):
+		return nil
+	}
+	row := s.renames.Lookup(word)
+	if row == nil {
+		s.isWrite, s.isUnknown = true, true
+		return nil
+	}
+	switch row.Name {
+	case "select":
 		s.isSelect = true
-	case bytes.EqualFold(word, []byte("MULTI")):
-		s.inTransaction = true
-	case bytes.EqualFold(word, []byte("EXEC")):
-		s.inTransaction = false
+	case "multi", "exec":
+		s.inTransaction = row.Name == "multi"
+	case "ping", "replconf", "publish", "spublish":
+	default:
+		s.isWrite = true
 	}
 	return nil
 }

@@ -39,6 +39,10 @@ type shard struct {
 	pollSoon chan struct{}          // wakes watch
 	baseDue  chan time.Time         // when it was decided that a base is needed
 
+	claims                claimQueue
+	isEmpty               atomic.Bool            // the master has said that it has no slots
+	isDissolved           atomic.Bool            // it has then joined another shard
+	reopen                atomic.Pointer[string] // a timeline that must become a head again if it goes on
 	linked                atomic.Bool
 	received              atomic.Int64 // bytes of the stream
 	fullSyncs, baseErrors atomic.Int64
@@ -52,9 +56,11 @@ type shard struct {
 	stateMu   sync.Mutex
 	stored    repository.Position // the end of what this run has put in the repository
 	covered   time.Time           // all writes before this time are restorable
-	isBroken  bool                // no base leads to stored
+	isBroken  bool                // stored cannot be restored
+	unknown   repository.Position // after the last command that cannot be replayed
 	baseTime  time.Time           // of the newest base
 	baseEnded time.Time           // when this run last finished storing a base
+	baseKeyID string              // of that base
 	snapshots pacer
 }
 
@@ -67,6 +73,8 @@ func (a *Archiver) startShard(ctx context.Context, name string, findMaster func(
 	if name != repository.Single {
 		s.log = a.Log.With("shard", name)
 	}
+	a.incarnations.note(s.tip.ID)
+	parent := ctx
 	ctx, s.stop = context.WithCancel(ctx)
 	a.mu.Lock()
 	a.shards[name] = s
@@ -77,6 +85,9 @@ func (a *Archiver) startShard(ctx context.Context, name string, findMaster func(
 	a.running.Go(func() {
 		s.follow(ctx)
 		stopWatching()
+		if err := s.leave(parent); err != nil {
+			s.log.Warn("cannot retire the timeline of the shard", "error", err.Error())
+		}
 		a.mu.Lock()
 		delete(a.shards, name)
 		a.mu.Unlock()
@@ -105,12 +116,15 @@ func (s *shard) watchMaster(ctx context.Context, problems *problemLog) error {
 		return err
 	}
 	defer c.Close()
+	var previous *status
 	for found := time.Now(); ; {
-		master, err := s.poll(c, host)
+		master, err := s.poll(c, host, previous)
 		if err != nil {
 			return err
 		}
+		s.noteClaim(master, previous)
 		s.master.Store(master)
+		previous = master
 		problems.solved()
 		select {
 		case <-ctx.Done():
@@ -128,28 +142,24 @@ func (s *shard) watchMaster(ctx context.Context, problems *problemLog) error {
 	}
 }
 
-func (s *shard) poll(c *remote.Conn, host string) (*status, error) {
-	asked, inCluster := time.Now(), s.name != repository.Single
-	var self clusterNode
+// poll returns the status of the master. previous is the last one on the same connection, or nil.
+func (s *shard) poll(c *remote.Conn, host string, previous *status) (*status, error) {
+	ask, inCluster := s.askTimeline, s.name != repository.Single
 	if inCluster {
-		nodes, err := askNodes(c, host)
-		if err != nil {
-			return nil, err
-		}
-		self = nodes[0]
+		ask = s.askMember
 	}
-	master, err := askStatus(c, host)
-	switch {
-	case err != nil:
+	master, err := ask(c, host)
+	if err != nil {
 		return nil, err
+	}
+	s.noteRelease(master, previous)
+	switch {
 	case !master.isMaster() && (inCluster || s.source.FailsOver()):
 		return nil, fmt.Errorf("%s is no longer a master", host)
 	case !master.isCurrent():
 		return nil, master.refusal()
 	}
-	master.asked, master.self = asked, self
-	master.keys, err = countKeys(c)
-	return master, err
+	return master, nil
 }
 
 // awaitMaster returns a status that is newer than the call, or nil if ctx is canceled first.
@@ -224,7 +234,7 @@ func (s *shard) dial(ctx context.Context, t tip) (*link, error) {
 	if master == nil {
 		return nil, ctx.Err()
 	}
-	return chooseLink(s.source, master, t)
+	return s.chooseLink(master, t)
 }
 
 // dialForRepository returns a link that continues from the newest state in the repository, which another run may have
@@ -236,18 +246,22 @@ func (s *shard) dialForRepository(ctx context.Context) (*link, error) {
 	if err := s.checkStore(ctx); err != nil {
 		return nil, err
 	}
-	if s.wasRefused {
-		return s.dial(ctx, tip{})
-	}
-	catalog, err := s.repo.Catalog(ctx)
+	catalog, err := s.list(ctx)
 	if err != nil {
 		return nil, err
 	}
-	master, from := s.master.Load(), s.tip
+	master, err := s.checkRewind(ctx, catalog)
+	if err != nil {
+		return nil, err
+	}
+	if s.wasRefused || s.Once {
+		return s.dial(ctx, tip{})
+	}
+	from := s.tip
 	for _, id := range []string{master.fields["master_replid2"], master.id} {
 		t, ok := catalog.Tip(ctx, id)
 		if ok && t.DB >= 0 && t.Shard == s.name && (id != from.ID || t.Position.Offset > from.Offset) {
-			from = tip{t.Position, t.DB, t.Position.Offset}
+			from = tip{t.Position, t.DB, t.Position.Offset, t.LastWrite}
 		}
 	}
 	return s.dial(ctx, from)
@@ -267,9 +281,6 @@ func (s *shard) synchronize(ctx context.Context, l *link) (*recorder, error) {
 			return nil, err
 		}
 		s.wasRefused = false
-		if err := s.recordEnds(ctx, start.ID); err != nil {
-			return nil, err
-		}
 		return newRecorder(s, l, start, at), nil
 	}
 	outcome, err := l.handshake(false)
@@ -284,11 +295,9 @@ func (s *shard) synchronize(ctx context.Context, l *link) (*recorder, error) {
 		return nil, fmt.Errorf("%s refuses to continue the log", l.server.host)
 	}
 	start := l.from
-	if err := s.recordEnds(ctx, start.ID); err != nil {
-		return nil, err
-	}
 	if outcome.ID != start.ID {
 		fork := repository.Fork{Shard: s.name, ID: outcome.ID, Parent: start.Position, Time: time.Now()}
+		fork.Unchanged = start.Offset - start.LastWrite
 		if offset, ok := l.server.forkFrom(start.ID); ok && l.server.id == outcome.ID {
 			fork.Equal = offset // positions of the old ID up to there will be in the new one's segments
 		}
@@ -303,20 +312,28 @@ func (s *shard) synchronize(ctx context.Context, l *link) (*recorder, error) {
 	return newRecorder(s, l, start, time.Now()), nil
 }
 
-// recordEnds records that the source has left its other timelines, unless id is the one that the shard has followed. If
-// that fails, the shard's tip stays as it is, so the next link tries again.
-func (s *shard) recordEnds(ctx context.Context, id string) error {
-	if id == s.tip.ID {
-		return nil
+// noteIdle records that the stream had no write after t.LastWrite before the time asked.
+func (s *shard) noteIdle(t tip, asked time.Time) {
+	if stored := s.storedPosition(); stored.ID != t.ID || stored.Offset < t.LastWrite || s.spool.len() > 0 {
+		return
 	}
-	catalog, err := s.repo.Catalog(ctx)
-	if err != nil {
-		return err
+	s.stateMu.Lock()
+	defer s.stateMu.Unlock()
+	if !s.isBroken {
+		s.covered = later(s.covered, asked)
 	}
-	if err := s.bases.PutEnds(ctx, catalog, s.name, id, s.tip.Position, time.Now()); err != nil {
-		return fmt.Errorf("record the end of the previous timeline: %w", err)
+}
+
+// noteUnknownCommand records that only a base from p on can be restored.
+func (s *shard) noteUnknownCommand(p repository.Position) {
+	s.stateMu.Lock()
+	defer s.stateMu.Unlock()
+	if !s.isBroken {
+		s.log.Warn("the source has sent an unknown command, so a new base will follow; see --rename-command",
+			"before", p.String())
+		s.requestBase(time.Now())
 	}
-	return nil
+	s.unknown, s.isBroken = p, true
 }
 
 // noteStored records that the repository has the stream up to p, which includes all writes before the time covered.

@@ -26,8 +26,8 @@ type status struct {
 	fields remote.Fields // of INFO replication
 	id     string
 	offset int64
-	self   clusterNode // in a cluster, what the server said about itself a moment before it reported offset
-	keys   int64       // set only for the master's regular status
+
+	membership // set only for the regular status of a master in a cluster
 
 	shuttingDown bool // it is waiting for replicas before it exits; not set for servers that know about backups
 }
@@ -53,7 +53,20 @@ func askStatus(c *remote.Conn, host string) (*status, error) {
 	return s, nil
 }
 
+// askTimeline is like askStatus, but replaces the replication IDs with the IDs of their current timelines.
+func (a *Archiver) askTimeline(c *remote.Conn, host string) (*status, error) {
+	s, err := askStatus(c, host)
+	if err == nil {
+		s.id = a.incarnations.of(s.id)
+		s.fields["master_replid2"] = a.incarnations.of(s.fields["master_replid2"])
+	}
+	return s, err
+}
+
 func (s *status) isMaster() bool { return s.fields["role"] == "master" }
+
+// hasBacklog reports whether the server keeps a stream. Until it does, writes need not advance its offset.
+func (s *status) hasBacklog() bool { return s.fields["repl_backlog_active"] == "1" }
 
 // isCurrent reports whether the server has the newest writes, as far as it knows.
 func (s *status) isCurrent() bool { return s.isMaster() || s.fields["master_link_status"] == "up" }
@@ -76,8 +89,9 @@ func (s *status) refusal() error {
 // tip is the end of the recorded stream, or nothing if ID is "".
 type tip struct {
 	repository.Position
-	DB      int   // the selected database
-	DBSince int64 // DB is selected at all boundaries from this offset on
+	DB        int   // the selected database
+	DBSince   int64 // DB is selected at all boundaries from this offset on
+	LastWrite int64 // no data changes after this offset
 }
 
 // forkFrom returns the offset at which the server left its previous replication ID, and whether that ID is id.
@@ -90,10 +104,11 @@ func (s *status) forkFrom(id string) (offset int64, ok bool) {
 func (s *status) resumePoint(t tip) tip {
 	if fork, ok := s.forkFrom(t.ID); ok && fork >= t.DBSince {
 		t.Offset = min(t.Offset, fork)
+		t.LastWrite = min(t.LastWrite, fork)
 	} else if t.ID != s.id {
 		return tip{}
 	}
-	if s.fields["repl_backlog_active"] != "1" || t.Offset+1 < s.fields.Int("repl_backlog_first_byte_offset") ||
+	if !s.hasBacklog() || t.Offset+1 < s.fields.Int("repl_backlog_first_byte_offset") ||
 		(s.isMaster() && t.Offset > s.offset) {
 		return tip{}
 	}
@@ -118,12 +133,12 @@ type link struct {
 	from   tip     // where the server can continue; zero if a base is needed
 }
 
-func dialLink(source *topology.Endpoint, host string) (*link, error) {
-	c, err := source.DialData(host)
+func (a *Archiver) dialLink(host string) (*link, error) {
+	c, err := a.source.DialData(host)
 	if err != nil {
 		return nil, err
 	}
-	server, err := askStatus(c, host)
+	server, err := a.askTimeline(c, host)
 	if err == nil {
 		err = server.refusal()
 	}
@@ -140,7 +155,7 @@ func dialLink(source *topology.Endpoint, host string) (*link, error) {
 // chooseLink connects to the server from which to get the stream of master after t, or else a base. That is the master
 // itself unless it would count the backup as a replica. Its replicas are then preferred, except if only the master can
 // continue without a new base.
-func chooseLink(source *topology.Endpoint, master *status, t tip) (*link, error) {
+func (a *Archiver) chooseLink(master *status, t tip) (*link, error) {
 	var hosts []string
 	if master.countsBackups() && master.isMaster() {
 		hosts = master.replicas()
@@ -148,7 +163,7 @@ func chooseLink(source *topology.Endpoint, master *status, t tip) (*link, error)
 	var chosen *link
 	var errs []error
 	for _, host := range append(hosts, master.host) {
-		l, err := dialLink(source, host)
+		l, err := a.dialLink(host)
 		if err != nil {
 			errs = append(errs, err)
 			continue
@@ -176,6 +191,7 @@ func chooseLink(source *topology.Endpoint, master *status, t tip) (*link, error)
 // unless onlySnapshot is set.
 func (l *link) handshake(onlySnapshot bool) (replication.Outcome, error) {
 	setup := [][]string{{"CLIENT", "SETNAME", clientName}, {"REPLCONF", "capa", "backup"}}
+	setup = append(setup, []string{"REPLCONF", "rdb-no-compress", "1"}) // zstd does better without LZF before it
 	if onlySnapshot {
 		setup = append(setup, []string{"REPLCONF", "rdb-only", "1"})
 	}
@@ -189,7 +205,8 @@ func (l *link) handshake(onlySnapshot bool) (replication.Outcome, error) {
 			return replication.Outcome{}, fmt.Errorf("%s: %w", l.server.host, err)
 		}
 	}
-	h := replication.Handshake{CanResume: l.from.ID != "", ID: l.from.ID, Offset: l.from.Offset}
+	replID := repository.ReplicationID(l.from.ID)
+	h := replication.Handshake{CanResume: replID != "", ID: replID, Offset: l.from.Offset}
 	if l.server.countsBackups() {
 		h.Port = -1 // Sentinel ignores a replica whose port is invalid, but would list one with port 0 as down
 	}
@@ -200,6 +217,8 @@ func (l *link) handshake(onlySnapshot bool) (replication.Outcome, error) {
 	}
 	if outcome.ID == "" {
 		outcome.ID = l.from.ID
+	} else if outcome.ID == repository.ReplicationID(l.server.id) {
+		outcome.ID = l.server.id
 	}
 	return outcome, nil
 }
@@ -231,7 +250,7 @@ func (a *Archiver) withAdvice(err error) error {
 	case reply.HasCode("NOAUTH", "WRONGPASS"):
 		advice = "put the user in the address (redis://user:@host), and the password there or in " + PasswordVariable
 	case reply.HasCode("NOPERM"):
-		advice = "the user needs the ACL rules " + Privileges
+		advice = "the user needs the ACL rules " + Privileges + ", and also " + FurtherPrivileges
 	case errors.Is(err, topology.ErrNoPSYNC):
 		advice = "a backup needs the command PSYNC, which most hosted services disable"
 	case !a.source.TLS && !a.hasAnswered.Load() && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):

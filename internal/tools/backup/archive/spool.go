@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -27,11 +28,8 @@ const tipsDir = "tips"
 // maxUploads is the number of objects that are uploaded at once.
 const maxUploads = 16
 
-// The bounds of the time that a segment covers.
-const (
-	minSegmentInterval = time.Second
-	maxSegmentInterval = time.Minute
-)
+// maxSegmentInterval is the time that a segment covers after a long outage of the repository.
+const maxSegmentInterval = time.Minute
 
 // spool is a directory in which finished objects wait for the repository. They are encrypted as they will be there.
 type spool struct {
@@ -42,9 +40,12 @@ type spool struct {
 	limit int64
 	log   *slog.Logger
 
-	size     atomic.Int64 // bytes in objects, and in the recorders' buffers
-	failures atomic.Int64
-	added    chan struct{}
+	minInterval time.Duration // the time that a segment covers while no object waits
+
+	size        atomic.Int64 // bytes in objects, and in the recorders' buffers
+	failures    atomic.Int64
+	hasUploaded atomic.Bool // maintain clears it
+	added       chan struct{}
 
 	mu    sync.Mutex
 	queue []spooled // oldest first
@@ -56,15 +57,12 @@ type spooled struct {
 	stored func() // called when it is there; may be nil
 }
 
-func openSpool(o Options, source string) (*spool, error) {
+func openSpool(o Options) (*spool, error) {
 	s := &spool{
 		path: o.Spool, dir: store.NewDir(o.Spool), to: o.Store, limit: o.SpoolLimit, log: o.Log,
-		added: make(chan struct{}, 1),
+		added: make(chan struct{}, 1), minInterval: o.UploadInterval,
 	}
-	var err error
-	if s.Writer, err = repository.NewWriter(s.dir, source, o.Recipients); err != nil {
-		return nil, err
-	}
+	s.Writer = repository.NewWriter(s.dir)
 	if err := os.MkdirAll(filepath.Join(s.path, tipsDir), 0o700); err != nil {
 		return nil, err
 	}
@@ -75,10 +73,8 @@ func openSpool(o Options, source string) (*spool, error) {
 			s.add(object, nil)
 		}
 	}
-	// Slot maps go first, because segments refer to them.
-	rank := map[repository.Kind]int{repository.KindSlots: -1}
 	slices.SortFunc(s.queue, func(a, b spooled) int {
-		return cmp.Or(rank[a.Kind]-rank[b.Kind], a.To.Compare(b.To), cmp.Compare(a.End, b.End), a.From.Compare(b.From))
+		return cmp.Or(a.To.Compare(b.To), cmp.Compare(a.End, b.End), a.From.Compare(b.From))
 	})
 	return s, err
 }
@@ -91,20 +87,28 @@ func (s *spool) wasUsed() bool {
 
 // loadTip returns the tip that was last saved for a shard, or the zero tip.
 func (s *spool) loadTip(shard string) (t tip) {
-	text, err := os.ReadFile(filepath.Join(s.path, tipsDir, shard))
-	if err != nil || json.Unmarshal(text, &t) != nil {
+	if !s.load(tipsDir+"/"+shard, &t) {
 		return tip{}
 	}
 	return t
 }
 
 // saveTip records that everything up to t is in the spool or in the repository.
-func (s *spool) saveTip(shard string, t tip) error {
-	text, err := json.Marshal(t)
+func (s *spool) saveTip(shard string, t tip) error { return s.save(tipsDir+"/"+shard, t) }
+
+// load reads a value that save has written, and reports whether there is one.
+func (s *spool) load(name string, value any) bool {
+	text, err := os.ReadFile(filepath.Join(s.path, name))
+	return err == nil && json.Unmarshal(text, value) == nil
+}
+
+// save keeps a value for the next run.
+func (s *spool) save(name string, value any) error {
+	text, err := json.Marshal(value)
 	if err != nil {
 		return err
 	}
-	return s.dir.Put(context.Background(), tipsDir+"/"+shard, bytes.NewReader(text))
+	return s.dir.Put(context.Background(), name, bytes.NewReader(text))
 }
 
 // add queues an object that the spool's Writer has stored.
@@ -128,18 +132,18 @@ func (s *spool) interval(now time.Time) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if len(s.queue) == 0 {
-		return minSegmentInterval
+		return s.minInterval
 	}
-	return min(max(now.Sub(s.queue[0].To)/10, minSegmentInterval), maxSegmentInterval)
+	return max(min(now.Sub(s.queue[0].To)/10, maxSegmentInterval), s.minInterval)
 }
 
-// nextBatch returns the oldest objects that may be uploaded at the same time. The objects of a shard stay in order, and
-// none overtakes a slot map, so the repository is consistent whenever the program is killed.
+// nextBatch returns the oldest objects that may be uploaded at the same time. The objects of a shard stay in order, so
+// the repository is consistent whenever the program is killed.
 func (s *spool) nextBatch() (batch []spooled) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, o := range s.queue[:min(len(s.queue), maxUploads)] {
-		mustPrecede := func(b spooled) bool { return b.Shard == o.Shard || b.Kind == repository.KindSlots }
+		mustPrecede := func(b spooled) bool { return b.Shard == o.Shard }
 		if slices.ContainsFunc(batch, mustPrecede) {
 			break
 		}
@@ -148,8 +152,8 @@ func (s *spool) nextBatch() (batch []spooled) {
 	return batch
 }
 
-// upload moves objects to the repository until ctx is canceled.
-func (s *spool) upload(ctx context.Context) {
+// upload moves objects to the repository until ctx is canceled. They wait while join fails.
+func (s *spool) upload(ctx context.Context, join func(context.Context) error) {
 	problems := problemLog{log: s.log}
 	for ctx.Err() == nil {
 		batch := s.nextBatch()
@@ -160,7 +164,11 @@ func (s *spool) upload(ctx context.Context) {
 			}
 			continue
 		}
-		switch err := s.uploadBatch(ctx, batch); {
+		err := join(ctx)
+		if err == nil {
+			err = s.uploadBatch(ctx, batch)
+		}
+		switch {
 		case err != nil && ctx.Err() == nil:
 			s.failures.Add(1)
 			problems.warn("cannot write to the repository; spooling", err)
@@ -175,7 +183,7 @@ func (s *spool) uploadBatch(ctx context.Context, batch []spooled) error {
 	errs := make([]error, len(batch))
 	var uploads sync.WaitGroup
 	for i, o := range batch {
-		uploads.Go(func() { errs[i] = s.move(ctx, o.Name()) })
+		uploads.Go(func() { errs[i] = s.move(ctx, o.Object) })
 	}
 	uploads.Wait()
 	var failed []spooled
@@ -185,6 +193,7 @@ func (s *spool) uploadBatch(ctx context.Context, batch []spooled) error {
 			continue
 		}
 		s.size.Add(-o.Size)
+		s.hasUploaded.Store(true)
 		if o.stored != nil {
 			o.stored()
 		}
@@ -196,10 +205,20 @@ func (s *spool) uploadBatch(ctx context.Context, batch []spooled) error {
 	return cmp.Or(errs...)
 }
 
-func (s *spool) move(ctx context.Context, name string) error {
-	r, err := s.dir.Get(ctx, name)
+func (s *spool) move(ctx context.Context, o repository.Object) error {
+	// The repository may have got recipients while the object waited. A damaged one must not hold up the others.
+	err := s.Encrypt(ctx, o)
+	name := o.Name()
+	if errors.Is(err, repository.ErrDamaged) {
+		s.log.Warn("leaving a damaged object in the spool", "name", name)
+		return nil
+	}
+	var r io.ReadCloser
+	if err == nil {
+		r, err = s.dir.Get(ctx, name)
+	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // another process has moved it; if it is lost instead, checkBases notices
+		return nil // another process has moved it; if it is lost instead, checkBase notices
 	}
 	if err != nil {
 		return err

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,27 +14,22 @@ import (
 type Catalog struct {
 	Objects []Object // ordered by To; without those of KindEnd, which no restore reads
 
-	repo      *Repository
-	ends      []Object
-	timelines map[string]*timeline
-	faults    map[Object]error // of the objects that are known to be unusable
+	repo       *Repository
+	configName string
+	ends       []Object
+	timelines  map[string]*timeline
+	faults     map[Object]error // of the objects that are known to be unusable
 }
 
 // A timeline is what the repository holds of the replication stream under one replication ID.
 type timeline struct {
-	id      string
-	objects []Object // bases, segments and the forks from its parents, ordered by To
-	forks   []Object // from its parents and to its children
-	tip     int64    // the highest offset that had arrived
-	state   timelineState
-	sources map[string]bool
-	family  *family
-}
-
-// A family is a set of timelines that forks connect.
-type family struct {
-	shards  map[string]bool // writers may disagree about the name
-	sources map[string]bool
+	id        string
+	objects   []Object  // bases, segments and the forks from its parents, ordered by To
+	forks     []Object  // from its parents and to its children
+	tip       int64     // the highest offset that had arrived
+	tipTime   time.Time // the last time at which that was so
+	lastWrite int64     // no data changes between this offset and tip
+	exits     []exit
 }
 
 // Catalog lists the repository. It reads no object, and ignores files that are not part of the format.
@@ -45,15 +39,29 @@ func (r *Repository) Catalog(ctx context.Context) (*Catalog, error) {
 		return nil, fmt.Errorf("list the repository: %w", err)
 	}
 	objects := make([]Object, 0, len(entries))
+	var configName, foreign string
 	for _, e := range entries {
-		if o, ok := ParseName(e.Name); ok {
+		o, ok := ParseName(e.Name)
+		version, _, _ := strings.Cut(e.Name, "/")
+		switch {
+		case ok:
 			o.Size = e.Size
 			objects = append(objects, o)
-		} else if version, _, _ := strings.Cut(e.Name, "/"); version != formatDir && namePattern.MatchString(e.Name) {
+		case configPattern.MatchString(e.Name):
+			configName = max(configName, e.Name)
+		case !namePattern.MatchString(e.Name):
+		case version != formatDir:
 			return nil, fmt.Errorf("the repository has format %s, and this program knows only %s", version, formatDir)
+		default:
+			foreign = e.Name
 		}
 	}
-	return r.newCatalog(objects), nil
+	if foreign != "" && len(objects) == 0 {
+		return nil, fmt.Errorf("%s was written by an unreleased build, whose format this program cannot read", foreign)
+	}
+	c := r.newCatalog(objects)
+	c.configName = configName
+	return c, nil
 }
 
 func (r *Repository) newCatalog(objects []Object) *Catalog {
@@ -65,45 +73,41 @@ func (r *Repository) newCatalog(objects []Object) *Catalog {
 	for _, o := range objects {
 		if o.Kind == KindEnd {
 			c.ends = append(c.ends, o)
+			t := c.add(o.ID)
+			t.exits = append(t.exits, exit{o.Next, o.End, o.To})
 			continue
 		}
 		c.Objects = append(c.Objects, o)
 		if fault, ok := r.faults.Load(o.Name()); ok {
 			c.faults[o] = fault.(error)
 		}
-		if o.Kind == KindSlots {
-			continue
-		}
 		t := c.add(o.ID)
-		t.objects = append(t.objects, o)
-		t.tip = max(t.tip, o.arrived())
-		t.sources[o.Source] = true
+		t.append(o)
 		if o.Kind == KindFork {
 			parent := c.add(o.Parent)
 			parent.forks = append(parent.forks, o)
+			parent.exits = append(parent.exits, exit{o.ID, o.End, o.To})
 			t.forks = append(t.forks, o)
-		}
-	}
-	c.markEnded()
-	for _, t := range c.timelines {
-		if t.family != nil {
-			continue
-		}
-		f := &family{shards: map[string]bool{}, sources: map[string]bool{}}
-		for id := range c.shared(Position{ID: t.id}) {
-			c.timelines[id].family = f
-			for _, o := range c.timelines[id].objects {
-				f.shards[o.Shard] = true
-				f.sources[o.Source] = true
-			}
 		}
 	}
 	return c
 }
 
+// append adds an object that is not older than the others.
+func (t *timeline) append(o Object) {
+	if len(t.objects) == 0 || o.arrived() > t.tip {
+		t.tip, t.lastWrite = o.arrived(), o.LastWrite
+	}
+	if o.arrived() == t.tip {
+		t.tipTime = o.To
+		t.lastWrite = min(t.lastWrite, o.LastWrite)
+	}
+	t.objects = append(t.objects, o)
+}
+
 func (c *Catalog) add(id string) *timeline {
 	if c.timelines[id] == nil {
-		c.timelines[id] = &timeline{id: id, sources: map[string]bool{}}
+		c.timelines[id] = &timeline{id: id}
 	}
 	return c.timelines[id]
 }
@@ -174,9 +178,14 @@ func cover(pieces []piece, start int64) (chain []piece, end int64) {
 // route returns the newest base on the way to p, if there is one, and how far the log leads from there. An older base
 // cannot lead further.
 func (c *Catalog) route(p Position) (base Object, chain []piece, end int64) {
+	return c.routeFrom(p, p.Offset)
+}
+
+// routeFrom is like route, but considers only the bases up to the offset limit.
+func (c *Catalog) routeFrom(p Position, limit int64) (base Object, chain []piece, end int64) {
 	pieces := c.pieces(p)
 	for _, candidate := range slices.Backward(pieces) {
-		if candidate.Kind == KindBase {
+		if candidate.Kind == KindBase && candidate.Start <= limit {
 			chain, end = cover(pieces, candidate.Start)
 			return *candidate.Object, chain, end
 		}
@@ -191,12 +200,36 @@ func (c *Catalog) Restorable(p Position) bool {
 	return end >= 0 && end == p.Offset
 }
 
+// HasLog reports whether the segments from the offset start up to p are listed.
+func (c *Catalog) HasLog(start int64, p Position) bool {
+	_, end := cover(c.pieces(p), start)
+	return end == p.Offset
+}
+
+// LeadsTo reports whether the stream that ends at p passes through the position earlier.
+func (c *Catalog) LeadsTo(earlier, p Position) bool {
+	limit, ok := c.shared(p)[earlier.ID]
+	return ok && earlier.Offset <= limit
+}
+
+// Needs returns the base and the segments that a restore to p reads.
+func (c *Catalog) Needs(p Position) (objects []Object) {
+	base, chain, end := c.route(p)
+	if end >= 0 {
+		objects = append(objects, base)
+	}
+	for _, piece := range chain {
+		objects = append(objects, *piece.Object)
+	}
+	return objects
+}
+
 // A Tip is the newest restorable state of a timeline.
 type Tip struct {
-	Position Position
-	Shard    string
-	DB       int    // the selected database, or -1 if it is unknown
-	Base     Object // the newest base that leads there
+	Position  Position
+	Shard     string
+	LastWrite int64 // as in Object
+	DB        int   // the selected database, or -1 if it is unknown
 }
 
 // Tip returns the newest restorable state of the timeline id. It reports false if there is none.
@@ -205,8 +238,8 @@ func (c *Catalog) Tip(ctx context.Context, id string) (Tip, bool) {
 	if t == nil || len(t.objects) == 0 {
 		return Tip{}, false
 	}
-	base, _, end := c.route(Position{id, t.tip})
-	tip := Tip{Position: Position{id, end}, Shard: t.last().Shard, DB: -1, Base: base}
+	_, _, end := c.route(Position{id, t.tip})
+	tip := Tip{Position: Position{id, end}, Shard: t.last().Shard, LastWrite: min(t.lastWrite, end), DB: -1}
 	if end < 0 {
 		return Tip{}, false
 	}
@@ -216,6 +249,15 @@ func (c *Catalog) Tip(ctx context.Context, id string) (Tip, bool) {
 		}
 	}
 	return tip, true
+}
+
+// NewestBase returns the base of the newest restorable state of p's timeline. It reports false if that precedes p.
+func (c *Catalog) NewestBase(p Position) (Object, bool) {
+	if !c.Has(p.ID) {
+		return Object{}, false
+	}
+	base, _, end := c.route(Position{p.ID, c.timelines[p.ID].tip})
+	return base, end >= p.Offset
 }
 
 // endDB returns the database that is selected at the end of o, or -1 if o does not tell or cannot be read. An initial
@@ -241,136 +283,3 @@ func (r *Repository) endDB(ctx context.Context, o Object) int {
 }
 
 func (t *timeline) last() Object { return t.objects[len(t.objects)-1] }
-
-// Shards returns the sorted names of all shards that ever were in the repository.
-func (c *Catalog) Shards() []string {
-	names := map[string]bool{}
-	for _, t := range c.timelines {
-		maps.Copy(names, t.family.shards)
-	}
-	return slices.Sorted(maps.Keys(names))
-}
-
-// A Period is a span of time.
-type Period struct{ From, To time.Time }
-
-// A Range is an unbroken part of a timeline.
-type Range struct {
-	Shard      string
-	ID         string
-	Start, End int64 // offsets
-	Period
-	Parent    Position // where the timeline forked; zero if that is not recorded
-	Abandoned bool     // another timeline forked before End, so a failover may have lost the last writes
-	Inexact   []Period // when the writer was away or catching up: positions are exact, but times are not
-	Bases     int
-	Size      int64 // bytes in the store
-}
-
-// Ranges returns what can be restored, ordered by time.
-func (c *Catalog) Ranges() []Range { return c.ranges(true) }
-
-// Stretches returns the parts of the log that OpenLog can read, whether or not a base leads to them, ordered by time.
-func (c *Catalog) Stretches() []Range { return c.ranges(false) }
-
-func (c *Catalog) ranges(fromBase bool) []Range {
-	var ranges []Range
-	for _, t := range c.timelines {
-		pieces := c.pieces(Position{t.id, t.tip})
-		end := int64(-1)
-		for _, p := range pieces {
-			opens := p.Kind == KindBase
-			if !fromBase {
-				opens = p.ID == t.id && p.Start < p.end
-			}
-			if !opens || p.Start <= end {
-				continue
-			}
-			_, end = cover(pieces, p.Start)
-			if r, ok := c.describe(t, p.Start, end); ok {
-				ranges = append(ranges, r)
-			}
-		}
-	}
-	slices.SortFunc(ranges, func(a, b Range) int { return cmp.Or(a.From.Compare(b.From), cmp.Compare(a.ID, b.ID)) })
-	return ranges
-}
-
-// describe returns the Range of t's own objects between two offsets, if there are any.
-func (c *Catalog) describe(t *timeline, start, end int64) (Range, bool) {
-	r := Range{ID: t.id, Start: end, End: end}
-	for _, o := range t.objects {
-		if o.arrived() < start || o.arrived() > end || c.faults[o] != nil {
-			continue
-		}
-		from := o.From
-		if o.Start < start {
-			from = o.To
-		}
-		if r.Shard == "" || from.Before(r.From) {
-			r.From = from
-		}
-		if o.CatchUp {
-			since := cmp.Or(r.To, from)
-			if n := len(r.Inexact); n > 0 && r.Inexact[n-1].To.Equal(since) {
-				r.Inexact[n-1].To = o.To
-			} else {
-				r.Inexact = append(r.Inexact, Period{since, o.To})
-			}
-		}
-		if o.Kind == KindBase {
-			r.Bases++
-		}
-		r.Shard = o.Shard
-		r.Start = min(r.Start, max(o.Start, start))
-		r.To = o.To
-		r.Size += o.Size
-	}
-	lastFork := int64(-1)
-	for _, fork := range t.forks {
-		if fork.ID != t.id {
-			lastFork = max(lastFork, fork.End)
-		} else if fork.End >= r.Parent.Offset {
-			r.Parent = Position{fork.Parent, fork.End}
-		}
-	}
-	r.Abandoned = 0 <= lastFork && lastFork < end
-	return r, r.Shard != ""
-}
-
-// A Gap is a period to which a shard cannot be restored.
-type Gap struct {
-	Shard string
-	Period
-}
-
-// Gaps returns the periods between the ranges of each shard, and after them if newer objects cannot be used.
-func (c *Catalog) Gaps() []Gap {
-	var gaps []Gap
-	ranges := c.Ranges()
-	for _, shard := range c.Shards() {
-		var newest Range
-		for _, r := range ranges {
-			if !c.timelines[r.ID].family.shards[shard] {
-				continue
-			}
-			continues := r.Start <= newest.End && c.shared(Position{newest.ID, newest.End})[r.ID] == newest.End
-			if newest.ID != "" && r.From.After(newest.To) && (!continues || r.Parent.ID == "") {
-				gaps = append(gaps, Gap{shard, Period{newest.To, r.From}})
-			}
-			if r.To.After(newest.To) {
-				newest = r
-			}
-		}
-		end := newest.To
-		for _, o := range c.Objects {
-			if o.Shard == shard && o.Kind != KindSlots && o.To.After(end) {
-				end = o.To
-			}
-		}
-		if newest.ID != "" && end.After(newest.To) {
-			gaps = append(gaps, Gap{shard, Period{newest.To, end}})
-		}
-	}
-	return gaps
-}

@@ -6,10 +6,10 @@
 //
 // # Writing
 //
-// A [Writer] stores bases, segments, forks, ends and slot maps. To spool, let it write to a store.Dir, and move each
-// object to the repository with store.Copy, oldest first. [Catalog.Tip] tells where to resume. Call
-// [Repository.MergeSpans] about once a minute, and then [Repository.Prune]. Any number of processes may write, merge
-// and prune without a lock.
+// A [Config] says whose data the repository holds, and how it is encrypted and retained. A [Writer] stores bases,
+// segments, forks and ends. To spool, let it write to a store.Dir, and move each object to the repository, oldest
+// first. [Catalog.Tip] tells where to resume. Call [Repository.MergeSpans] about once a minute, and then
+// [Repository.Prune]. Any number of processes may write, merge and prune without a lock.
 //
 // An empty segment records that the stream had not advanced. It also proves that the preceding segment existed, so a
 // writer stores one when the source is idle and when it stops: otherwise the loss of the newest segment
@@ -17,8 +17,8 @@
 //
 // # Reading
 //
-// [Catalog.Plan] finds the base and the log for a [Target], and [Plan.Read] delivers them. For a cluster,
-// [Catalog.SlotMapAt] names the shards, each of which has its own plan. [Catalog.Ranges] and [Catalog.Gaps] describe
-// what can be restored, [Catalog.Stretches] and [Catalog.OpenLog] give all stored commands, and [Repository.Check]
-// verifies an object.
+// [Catalog.Plan] finds the base and the log for a position, and [Plan.Read] delivers them. [Catalog.Cuts] finds the
+// position of each shard for a time or for the latest state, and [Catalog.Claims] tells which slots a shard had there.
+// [Catalog.Ranges] and [Catalog.Gaps] describe what can be restored, [Catalog.Stretches] and [Catalog.OpenLog] give all
+// stored commands, and [Repository.Check] verifies an object.
 package repository

@@ -76,10 +76,14 @@ type fixture struct {
 	identities []string
 }
 
-const (
-	source      = "redis://source"
-	commandSize = 39
-)
+const commandSize = 39
+
+// A Target selects a state. With neither Time nor Position, it is the latest one.
+type Target struct {
+	Time     time.Time
+	Position Position
+	Timeline string
+}
 
 func newFixture(t *testing.T) *fixture {
 	return &fixture{T: t, memory: &memory{objects: map[string][]byte{}}, streams: map[string][]byte{}}
@@ -125,15 +129,15 @@ type testWriter struct {
 	late  bool
 }
 
-func (f *fixture) writer(source string, recipients ...string) *testWriter {
-	w, err := NewWriter(f.memory, source, recipients)
-	f.must(err)
+func (f *fixture) writer(recipients ...string) *testWriter {
+	w := NewWriter(f.memory)
+	f.must(w.Configure(Config{Recipients: recipients}))
 	return &testWriter{fixture: f, w: w, shard: Single}
 }
 
-// base stores a base after n commands, each of which has made a key.
+// base stores a base after n commands.
 func (w *testWriter) base(id string, n, second int) Object {
-	b := Base{w.shard, after(id, n), at(second), int64(n), w.streams[id] == nil, 0}
+	b := Base{w.shard, after(id, n), at(second), 0, w.streams[id] == nil, 0}
 	o, err := w.w.PutBase(w.Context(), b, bytes.NewReader(w.stream(id, n)))
 	w.must(err)
 	return o
@@ -142,7 +146,6 @@ func (w *testWriter) base(id string, n, second int) Object {
 // log stores the commands from first to last, which arrive one a second after the given one.
 func (w *testWriter) log(id string, first, last, second int) Object {
 	s := Segment{Shard: w.shard, ID: id, Start: after(id, first).Offset, End: after(id, last).Offset, CatchUp: w.late}
-	s.Keys = int64(last)
 	s.From, s.To = at(second), at(second+max(1, last-first))
 	for n := first + 1; n <= last; n++ {
 		s.Marks = append(s.Marks, Mark{after(id, n).Offset, at(second + n - first)})
@@ -156,14 +159,23 @@ func (w *testWriter) fork(id, parent string, n, second int) {
 	if w.streams[id] == nil {
 		w.streams[id] = bytes.Clone(w.stream(parent, n))
 	}
-	_, err := w.w.PutFork(w.Context(), Fork{w.shard, id, after(parent, n), at(second), 0})
+	_, err := w.w.PutFork(w.Context(), Fork{w.shard, id, after(parent, n), at(second), 0, 0})
 	w.must(err)
 }
 
 // restore restores a target, and fails the test if that succeeds with other content than the position has.
 func (f *fixture) restore(c *Catalog, target Target) (*Plan, error) {
 	f.Helper()
-	plan, err := c.Plan(f.Context(), target)
+	plan, err := Retry(f.Context(), c, func(c *Catalog) (*Plan, error) {
+		if target.Position.ID != "" {
+			return c.Plan(f.Context(), target.Position)
+		}
+		cuts, err := c.Cuts(f.Context(), target.Time, strings.Fields(target.Timeline))
+		if err != nil {
+			return nil, err
+		}
+		return cuts[0].Plan, nil
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -201,9 +213,29 @@ func (f *fixture) wantError(target Target, phrases ...string) error {
 	return err
 }
 
-func (f *fixture) prune(source string, second, retention int) []Object {
+func (f *fixture) wantChoice(target Target, ids ...string) {
 	f.Helper()
-	deleted, err := f.repo().Prune(f.Context(), source, at(second), time.Duration(retention)*time.Second)
+	c := f.catalog()
+	if _, err := f.restore(c, target); err == nil || err.Error() != c.Ambiguous(ids).Error() {
+		f.Fatalf("restore of %+v: got %v; want a choice between %q", target, err, ids)
+	}
+}
+
+// end records that the timeline next has the writes up to p.
+func (w *testWriter) end(p Position, next string, second int) {
+	_, err := w.w.PutEnd(w.Context(), End{w.shard, p, next, at(second)})
+	w.must(err)
+}
+
+func (f *fixture) retain(retention Retention) {
+	_, err := f.catalog().PutConfig(f.Context(), Config{Retention: retention})
+	f.must(err)
+}
+
+func (f *fixture) prune(second, retention int) []Object {
+	f.Helper()
+	f.retain(Retention{Period: time.Duration(retention) * time.Second})
+	deleted, err := f.repo().Prune(f.Context(), at(second))
 	f.must(err)
 	return deleted
 }

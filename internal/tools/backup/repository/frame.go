@@ -28,15 +28,13 @@ func damaged(format string, args ...any) error {
 
 // A header is the first block of a frame. It is never encrypted.
 type header struct {
-	Name      string     `json:"name"`
-	Encrypted bool       `json:"encrypted,omitempty"`
-	DB        int        `json:"db,omitempty"`
-	EndDB     int        `json:"end_db,omitempty"`
-	Keys      int64      `json:"keys,omitempty"`
-	Initial   bool       `json:"initial,omitempty"`
-	Marks     [][2]int64 `json:"marks,omitempty"`      // bytes and nanoseconds since the previous mark
-	SlotsTime int64      `json:"slots_time,omitempty"` // of the writer's newest slot map
-	Slots     *SlotMap   `json:"slots,omitempty"`
+	Name      string        `json:"name"`
+	Encrypted bool          `json:"encrypted,omitempty"`
+	DB        int           `json:"db,omitempty"`
+	EndDB     int           `json:"end_db,omitempty"`
+	Initial   bool          `json:"initial,omitempty"`
+	Marks     [][2]int64    `json:"marks,omitempty"` // bytes and nanoseconds since the previous mark
+	Claims    []storedClaim `json:"claims,omitempty"`
 }
 
 // A blockWriter writes each non-empty slice as blocks of one frame.
@@ -142,6 +140,7 @@ func (f *frameReader) fits(frame Object, first bool) bool {
 			return false
 		}
 		whole.End, whole.To = f.object.End, f.object.To
+		whole.LastWrite = f.object.LastWrite
 		if !first {
 			whole.Start, whole.From = f.object.Start, f.object.From
 		}
@@ -215,6 +214,9 @@ func (f *frameReader) segment() Segment {
 	for _, step := range f.header.Marks {
 		mark = Mark{mark.Offset + step[0], mark.Time.Add(time.Duration(step[1]))}
 		s.Marks = append(s.Marks, mark)
+	}
+	for _, claim := range f.header.Claims {
+		s.Claims = append(s.Claims, claim.at(o.From))
 	}
 	return s
 }

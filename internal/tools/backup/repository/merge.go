@@ -21,12 +21,10 @@ const (
 
 // MergeSpans joins the segments of each past span of the short length, and later the small ones of each long span, such
 // as a minute and an hour. That keeps the repository quick to list. It needs no key, and handles the segments of all
-// writers of source. It returns by how many objects the repository has shrunk. A damaged segment is left as it is, and
+// writers. It returns by how many objects the repository has shrunk. A damaged segment is left as it is, and
 // reported as an error once. Large segments are left to the next call once this one has lasted for half a short span,
 // so that a slow store does not keep the caller from pruning.
-func (r *Repository) MergeSpans(
-	ctx context.Context, source string, now time.Time, short, long time.Duration,
-) (int, error) {
+func (r *Repository) MergeSpans(ctx context.Context, now time.Time, short, long time.Duration) (int, error) {
 	r.forgetMissing()
 	c, err := r.Catalog(ctx)
 	if err != nil {
@@ -35,7 +33,7 @@ func (r *Repository) MergeSpans(
 	removed := 0
 	var errs []error
 	began := time.Now()
-	for _, group := range c.mergeGroups(hashSource(source), now, short, long) {
+	for _, group := range c.mergeGroups(now, short, long) {
 		if group.whole.Size > maxMergeInput && time.Since(began) > short/2 {
 			continue
 		}
@@ -58,9 +56,9 @@ type mergeGroup struct {
 	leftovers []Object // contained in a part, because an earlier merge was interrupted
 }
 
-func (c *Catalog) mergeGroups(source string, now time.Time, short, long time.Duration) []*mergeGroup {
+func (c *Catalog) mergeGroups(now time.Time, short, long time.Duration) []*mergeGroup {
 	segments := slices.DeleteFunc(slices.Clone(c.Objects), func(o Object) bool {
-		return o.Kind != KindSegment || o.Source != source || c.faults[o] != nil || !o.To.Before(now.Truncate(short))
+		return o.Kind != KindSegment || c.faults[o] != nil || !o.To.Before(now.Truncate(short))
 	})
 	slices.SortFunc(segments, func(a, b Object) int {
 		return cmp.Or(cmp.Compare(a.Writer, b.Writer), cmp.Compare(a.Shard, b.Shard), cmp.Compare(a.ID, b.ID),
@@ -84,6 +82,7 @@ func (c *Catalog) mergeGroups(source string, now time.Time, short, long time.Dur
 		case fits && o.Start == w.End && !o.From.Before(w.To) && period(o).Equal(period(*w)):
 			g.parts = append(g.parts, o)
 			w.End, w.To = o.End, o.To
+			w.LastWrite = o.LastWrite
 			w.Size += o.Size
 		default:
 			g = &mergeGroup{whole: o, parts: []Object{o}}

@@ -1,7 +1,6 @@
 package repository
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"regexp"
 	"strconv"
@@ -24,6 +23,20 @@ type Position struct {
 // String returns ID:OFFSET.
 func (p Position) String() string { return fmt.Sprintf("%s:%d", p.ID, p.Offset) }
 
+// NextIncarnation returns the ID for a timeline that has the same replication ID as the given one, but other content.
+// It adds or increments a suffix, so a later incarnation has a greater ID.
+func NextIncarnation(id string) string {
+	replID, suffix, _ := strings.Cut(id, "-")
+	n, _ := strconv.Atoi(suffix) // 0 for the first incarnation
+	return fmt.Sprintf("%s-%04d", replID, n+1)
+}
+
+// ReplicationID returns the ID under which the source knows a timeline.
+func ReplicationID(id string) string {
+	replID, _, _ := strings.Cut(id, "-")
+	return replID
+}
+
 // A Kind is a type of object.
 type Kind string
 
@@ -32,7 +45,6 @@ const (
 	KindBase    Kind = "base"
 	KindSegment Kind = "log"
 	KindFork    Kind = "fork"
-	KindSlots   Kind = "slots"
 	KindEnd     Kind = "end"
 )
 
@@ -42,13 +54,14 @@ type Object struct {
 	Shard      string
 	ID         string    // replication ID
 	Start, End int64     // offsets, which differ only for a segment or a fork
-	From, To   time.Time // differ only for a segment or a slot map
-	Source     string    // a hash of the name of the source
+	From, To   time.Time // differ only for a segment
+	LastWrite  int64     // the stream changes no data between this offset and the one that had arrived at To
 	Writer     string    // random for each Writer
 
-	Keys    int64  // of a base
+	KeyID   string // of a base; see Config.KeyID
 	CatchUp bool   // of a segment
 	Parent  string // of a fork
+	Next    string // of an end
 
 	Size int64 // bytes in the store; not part of the name
 }
@@ -66,7 +79,9 @@ func (o Object) Name() string {
 	detail := "-"
 	switch {
 	case o.Kind == KindBase:
-		detail = strconv.FormatInt(o.Keys, 10)
+		detail = o.KeyID
+	case o.Kind == KindEnd && o.Next != "":
+		detail = o.Next
 	case o.Kind == KindFork:
 		detail = o.Parent
 	case o.Kind == KindSegment && o.CatchUp:
@@ -74,13 +89,13 @@ func (o Object) Name() string {
 	case o.Kind == KindSegment:
 		detail = "live"
 	}
-	return fmt.Sprintf("%s/%s/%s_%s_%d_%d_%d_%d_%s_%s_%s", formatDir, o.Kind, o.Shard, o.ID, o.Start, o.End,
-		o.From.UnixNano(), o.To.UnixNano(), o.Source, o.Writer, detail)
+	return fmt.Sprintf("%s/%s/%s_%s_%d_%d_%d_%d_%d_%s_%s", formatDir, o.Kind, o.Shard, o.ID, o.Start, o.End,
+		o.From.UnixNano(), o.To.UnixNano(), o.LastWrite, o.Writer, detail)
 }
 
 const maxNameLength = 255
 
-var namePattern = regexp.MustCompile(`^v\d+/(?:base|log|fork|slots|end)/[0-9A-Za-z.-]+(?:_[0-9A-Za-z-]+){8}$`)
+var namePattern = regexp.MustCompile(`^v\d+/(?:base|log|fork|end)/[0-9A-Za-z.-]+(?:_[0-9A-Za-z-]+){8}$`)
 
 // ParseName is the inverse of Object.Name. It reports whether name is valid.
 func ParseName(name string) (Object, bool) {
@@ -95,33 +110,31 @@ func ParseName(name string) (Object, bool) {
 	}
 	o := Object{
 		Kind: Kind(path[1]), Shard: fields[0], ID: fields[1], Start: number(2), End: number(3),
-		From: time.Unix(0, number(4)).UTC(), To: time.Unix(0, number(5)).UTC(), Source: fields[6], Writer: fields[7],
+		From: time.Unix(0, number(4)).UTC(), To: time.Unix(0, number(5)).UTC(),
+		LastWrite: number(6), Writer: fields[7],
 	}
 	switch o.Kind {
 	case KindBase:
-		o.Keys = number(8)
+		o.KeyID = fields[8]
+	case KindEnd:
+		o.Next = strings.TrimPrefix(fields[8], "-")
 	case KindFork:
 		o.Parent = fields[8]
 	case KindSegment:
 		o.CatchUp = fields[8] == "late"
 	}
-	ordered := 0 <= o.Start && o.Start <= o.End && !o.To.Before(o.From)
+	ordered := 0 <= o.Start && o.Start <= o.End && o.LastWrite <= o.End && !o.To.Before(o.From)
 	return o, ordered && (o.Kind != KindBase || o.Start == o.End) && o.Name() == name
-}
-
-func hashSource(source string) string {
-	sum := sha256.Sum256([]byte(source))
-	return fmt.Sprintf("%x", sum[:4])
 }
 
 // A Base describes an RDB file.
 type Base struct {
-	Shard    string // Single, or up to 48 letters, digits, dots and hyphens that failovers do not change
-	Position Position
-	Time     time.Time // when the source announced the position, not when the transfer ended
-	Keys     int64     // roughly
-	Initial  bool      // the writer could not continue a log, so this may be another dataset than before
-	DB       int       // the database that is selected at Position; used only if Initial is set
+	Shard     string // Single, or up to 48 letters, digits, dots and hyphens that failovers do not change
+	Position  Position
+	Time      time.Time // when the source announced the position, not when the transfer ended
+	Unchanged int64     // how many bytes of the stream before Position are known to change no data
+	Initial   bool      // the writer's log starts here
+	DB        int       // the database that is selected at Position; used only if Initial is set
 }
 
 // A Segment describes a piece of a replication stream that starts and ends between transactions.
@@ -132,7 +145,8 @@ type Segment struct {
 	DB, EndDB  int       // the databases that are selected at Start and at End
 	From, To   time.Time // the stream had arrived up to Start at From, and up to End at To
 	CatchUp    bool      // the source may have executed these commands long before they arrived
-	Keys       int64     // roughly how many the source had at End; 0 if unknown
+	Unchanged  int64     // how many bytes of the stream before End are known to change no data, such as pings
+	Claims     []Claim   // in a cluster: those during the segment, the last before it and the first after it
 	Marks      []Mark    // ascending; their spacing is the precision of a restore to a time
 }
 
@@ -174,12 +188,14 @@ type Fork struct {
 	Parent Position // how far the writer has recorded the other timeline; both streams are equal up to there
 	Time   time.Time
 	Equal  int64 // a later offset up to which the streams are known to be equal, or 0
+
+	Unchanged int64 // as in Base, for Parent
 }
 
-// A SlotMap says which shard of a cluster owns which hash slots, from Time until the next map.
-type SlotMap struct {
-	Since  time.Time           `json:"-"`                // when the previous map was last seen to hold; zero if unknown
-	Time   time.Time           `json:"-"`                // when this map was first seen
-	Shards map[string][][2]int `json:"shards"`           // the first and last slot of each range
-	Moving []int               `json:"moving,omitempty"` // slots whose keys may be spread over two shards
+// An End says that the source has left a timeline, although no log connects that to another one.
+type End struct {
+	Shard    string
+	Position Position
+	Next     string // the timeline that has the writes up to Position; "" if they are no longer wanted
+	Time     time.Time
 }

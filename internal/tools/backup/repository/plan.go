@@ -4,26 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
-	"maps"
 	"slices"
 	"strings"
 	"time"
 )
 
-// slack is how far the newest objects of two timelines may be apart while both count as being written.
-const slack = 15 * time.Second
-
 // endOfTime is later than all objects.
 var endOfTime = time.Unix(1<<40, 0)
-
-// A Target selects a state of one shard. With neither Time nor Position, it is the latest state.
-type Target struct {
-	Shard    string    // may be empty if the source is not a cluster, and is ignored with Position
-	Time     time.Time // the state after the writes that had arrived by then
-	Position Position  // the caller must check that the offset is between transactions
-	Timeline string    // a replication ID; considers only the timelines that are related to it by forks
-}
 
 // A Plan is the way to one state: a base, and the log from there to Position.
 type Plan struct {
@@ -34,6 +21,13 @@ type Plan struct {
 	Base     Object
 
 	catalog *Catalog
+	minLog  int64 // the least number of bytes that must come from the log instead of the base
+}
+
+// Replay makes p start from a base that does not contain the command at offset yet.
+func (p *Plan) Replay(offset int64) error {
+	p.minLog = max(p.minLog, p.Position.Offset-offset)
+	return p.catalog.complete(p)
 }
 
 // An UnavailableError says that a state cannot be restored.
@@ -74,7 +68,7 @@ func (c *Catalog) unavailable(shard string, t time.Time, cause error, format str
 		return e // the key is unlikely to fit the objects that were not tried
 	}
 	for _, r := range c.Ranges() {
-		if shard != "" && !c.timelines[r.ID].family.shards[shard] {
+		if shard != "" && r.Shard != shard {
 			continue
 		}
 		if !r.To.After(t) && r.To.After(e.Before) {
@@ -87,14 +81,9 @@ func (c *Catalog) unavailable(shard string, t time.Time, cause error, format str
 	return e
 }
 
-// Plan returns the way to a target. If there is none, the error is an *UnavailableError.
-func (c *Catalog) Plan(ctx context.Context, target Target) (*Plan, error) {
-	return retry(ctx, c, func(c *Catalog) (*Plan, error) { return c.plan(ctx, target) })
-}
-
-// retry calls try with new listings for as long as it finds objects unusable, and once more if it finds something
+// Retry calls try with new listings for as long as it finds objects unusable, and once more if it finds something
 // unavailable: a listing can miss both a merged segment and its parts.
-func retry[T any](ctx context.Context, c *Catalog, try func(*Catalog) (T, error)) (T, error) {
+func Retry[T any](ctx context.Context, c *Catalog, try func(*Catalog) (T, error)) (T, error) {
 	for listedAgain := false; ; {
 		result, err := try(c)
 		if _, ok := errors.AsType[*UnavailableError](err); ok {
@@ -111,32 +100,9 @@ func retry[T any](ctx context.Context, c *Catalog, try func(*Catalog) (T, error)
 	}
 }
 
-func (c *Catalog) plan(ctx context.Context, target Target) (*Plan, error) {
-	if target.Position.ID != "" {
-		return c.planPosition(ctx, target.Position)
-	}
-	t, err := c.current(target)
-	if err != nil {
-		return nil, err
-	}
-	p := &Plan{Shard: t.last().Shard, Position: Position{t.id, t.tip}, Time: t.last().To}
-	if target.Shard != "" {
-		p.Shard = target.Shard
-	}
-	if !target.Time.IsZero() {
-		if err := c.locate(ctx, t, target.Time, p); err != nil {
-			return nil, err
-		}
-	}
-	if err := c.complete(p); err != nil {
-		return nil, err
-	}
-	return p, nil
-}
-
 // complete finds the base for p.Position.
 func (c *Catalog) complete(p *Plan) error {
-	base, _, end := c.route(p.Position)
+	base, _, end := c.routeFrom(p.Position, p.Position.Offset-p.minLog)
 	if end >= 0 && end == p.Position.Offset {
 		p.Base = base
 		p.catalog = c
@@ -157,7 +123,9 @@ func (c *Catalog) complete(p *Plan) error {
 		p.Position, end)
 }
 
-func (c *Catalog) planPosition(ctx context.Context, position Position) (*Plan, error) {
+// Plan returns the way to a position, which the caller must check to be between transactions. If there is none, the
+// error is an *UnavailableError. Use it within Retry.
+func (c *Catalog) Plan(ctx context.Context, position Position) (*Plan, error) {
 	p := &Plan{Position: position}
 	p.Shard, p.Time = c.shardAndTime(position)
 	if p.Shard == "" {
@@ -171,13 +139,11 @@ func (c *Catalog) planPosition(ctx context.Context, position Position) (*Plan, e
 	if len(chain) == 0 {
 		return p, nil
 	}
-	return p, c.repo.scan(ctx, *chain[len(chain)-1].Object, func(f *frameReader) error {
-		if f.frame.End < position.Offset {
-			return nil
-		}
-		p.Time = f.segment().TimeAt(position.Offset)
-		return io.EOF
-	})
+	segments, err := c.repo.segmentsIn(ctx, *chain[len(chain)-1].Object)
+	if i := slices.IndexFunc(segments, func(s Segment) bool { return s.End >= position.Offset }); i >= 0 {
+		p.Time = segments[i].TimeAt(position.Offset)
+	}
+	return p, err
 }
 
 // shardAndTime returns the shard of a position, or "" if its timeline is unknown, and a time shortly before it.
@@ -191,121 +157,6 @@ func (c *Catalog) shardAndTime(p Position) (shard string, near time.Time) {
 		}
 	}
 	return shard, near
-}
-
-// An activity is the period in which a timeline was written, up to some time.
-type activity struct {
-	*timeline
-	Period
-	base time.Time // of its newest base
-}
-
-func (t *timeline) activity(until time.Time) (s activity, ok bool) {
-	var offset int64
-	for _, o := range t.objects {
-		if o.From.After(until) {
-			continue
-		}
-		if s.timeline == nil || o.From.Before(s.From) {
-			s.From = o.From
-		}
-		s.timeline = t
-		// An earlier offset with a later time comes from a clock that was ahead, or from a writer that was behind.
-		if o.arrived() >= offset {
-			offset, s.To = o.arrived(), o.To
-		}
-		if o.Kind == KindBase {
-			s.base = o.To
-		}
-	}
-	if s.To.After(until) {
-		s.To = until
-	}
-	for _, fork := range t.forks {
-		if fork.Parent == t.id && fork.To.Before(s.To) && t.isDatedAfter(fork) {
-			s.To = fork.To
-		}
-	}
-	if s.From.After(s.To) {
-		s.From = s.To
-	}
-	return s, s.timeline != nil
-}
-
-// isDatedAfter reports whether writes that precede a fork from t seem to have arrived long after it. Their writer's
-// clock was then ahead, so only the fork tells when t ended.
-func (t *timeline) isDatedAfter(fork Object) bool {
-	return slices.ContainsFunc(t.objects, func(o Object) bool {
-		arrival := o.From
-		if o.End <= fork.Start {
-			arrival = o.To
-		}
-		return o.Start < fork.Start && !o.CatchUp && arrival.Sub(fork.To) > slack
-	})
-}
-
-// current returns the timeline that the source was on at the time of the target.
-func (c *Catalog) current(target Target) (*timeline, error) {
-	until := target.Time
-	if until.IsZero() {
-		until = endOfTime
-	}
-	chosen := c.timelines[target.Timeline]
-	if target.Timeline != "" && chosen == nil {
-		return nil, &UnavailableError{Reason: "the repository has no timeline " + target.Timeline}
-	}
-	var seen []activity
-	for _, t := range c.timelines {
-		if chosen != nil && chosen.family != t.family {
-			continue
-		}
-		if s, ok := t.activity(until); ok && (target.Shard == "" || t.family.shards[target.Shard]) {
-			seen = append(seen, s)
-		}
-	}
-	if len(seen) == 0 && target.Time.IsZero() {
-		return nil, c.unavailable(target.Shard, until, nil, "the repository has no backup")
-	}
-	if len(seen) == 0 {
-		return nil, c.unavailable(target.Shard, until, nil, "there is no backup as old as %s", formatTime(until))
-	}
-	if target.Time.IsZero() {
-		seen = withoutSuperseded(seen)
-	}
-	slices.SortFunc(seen, func(a, b activity) int { return a.From.Compare(b.From) })
-	newest := slices.MaxFunc(seen, func(a, b activity) int { return a.To.Compare(b.To) })
-	best := newest
-	for _, s := range seen {
-		if newest.To.Sub(s.To) > slack || s.To.Before(newest.From) {
-			continue
-		}
-		if s.conflictsWith(newest) {
-			const format = "two datasets were backed up to this repository at once; choose the timeline %s or %s"
-			return nil, &UnavailableError{Reason: fmt.Sprintf(format, newest.id, s.id)}
-		}
-		// A second writer may follow a deposed master for a while, so the timeline that began later wins.
-		if s.From.After(best.From) && s.To.After(best.base) {
-			best = s
-		}
-	}
-	return best.timeline, nil
-}
-
-// conflictsWith reports whether two concurrent timelines belong to different datasets. Two sources can have the same
-// name, so it is also enough that unrelated timelines of a shard have coexisted for long.
-func (s activity) conflictsWith(other activity) bool {
-	if s.family == other.family {
-		return false
-	}
-	together := min(s.To.Sub(other.From), s.To.Sub(s.From), other.To.Sub(other.From))
-	if together > 4*slack && overlap(s.family.shards, other.family.shards) {
-		return true
-	}
-	return !overlap(s.family.sources, other.family.sources)
-}
-
-func overlap(a, b map[string]bool) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Keys(a)), func(key string) bool { return b[key] })
 }
 
 // locate sets p to the newest position of t that had arrived by the time when.
@@ -326,20 +177,16 @@ func (c *Catalog) locate(ctx context.Context, t *timeline, when time.Time, p *Pl
 			cause = c.faults[o]
 			advance(o.Start, o.From)
 		default:
-			err := c.repo.scan(ctx, o, func(f *frameReader) error {
-				if f.frame.To.After(when) {
-					s := f.segment()
-					offset := s.offsetAt(when)
-					if !s.From.After(when) {
-						advance(offset, s.TimeAt(offset))
-					}
-					return io.EOF
-				}
-				advance(f.frame.End, f.frame.To)
-				return nil
-			})
+			segments, err := c.repo.segmentsIn(ctx, o)
 			if err != nil {
 				return err
+			}
+			for _, s := range segments {
+				if !s.To.After(when) {
+					advance(s.End, s.To)
+				} else if offset := s.offsetAt(when); !s.From.After(when) {
+					advance(offset, s.TimeAt(offset))
+				}
 			}
 		}
 	}

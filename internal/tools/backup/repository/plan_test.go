@@ -6,7 +6,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -27,7 +26,7 @@ func nearest(seconds ...int) string {
 func TestTimesAndGaps(t *testing.T) {
 	f := newFixture(t)
 	f.wantError(Target{}, "no backup")
-	w := f.writer(source)
+	w := f.writer()
 	w.base("a", 5, 10)
 	w.log("a", 5, 15, 10)
 	w.late = true
@@ -36,7 +35,7 @@ func TestTimesAndGaps(t *testing.T) {
 	w.base("b", 2, 50)
 	w.log("b", 2, 4, 50)
 
-	f.want(Target{}, after("b", 4))
+	f.want(Target{Timeline: "b"}, after("b", 4))
 	f.want(Target{Time: at(10)}, after("a", 5))
 	if p := f.want(Target{Time: at(14).Add(-1)}, after("a", 8)); p.Inexact {
 		t.Error("a time at which the writer followed is inexact")
@@ -65,14 +64,16 @@ func TestTimesAndGaps(t *testing.T) {
 
 func TestFailover(t *testing.T) {
 	f := newFixture(t)
-	w := f.writer(source)
+	w := f.writer()
 	w.base("a", 0, 0)
 	w.log("a", 0, 10, 0)
-	f.writer(source).log("a", 8, 20, 8) // follows the deposed master
+	f.writer().log("a", 8, 20, 8) // follows the deposed master
 	w.fork("b", "a", 10, 12)
 	w.log("b", 10, 15, 12)
 
-	f.want(Target{}, after("b", 15))
+	f.wantChoice(Target{}, "a", "b")
+	f.want(Target{Timeline: "b"}, after("b", 15))
+	f.want(Target{Timeline: "b", Time: at(4)}, after("a", 4))
 	f.want(Target{Time: at(14)}, after("b", 12))
 	f.want(Target{Position: after("a", 20)}, after("a", 20))
 	f.want(Target{Position: after("b", 3)}, after("b", 3))
@@ -80,18 +81,18 @@ func TestFailover(t *testing.T) {
 	if r := c.Ranges(); len(r) != 2 || !r[0].Abandoned || r[1].Parent != after("a", 10) || len(c.Gaps()) > 0 {
 		t.Errorf("Ranges = %+v, Gaps = %v", r, c.Gaps())
 	}
-	if tip, ok := c.Tip(t.Context(), "b"); !ok || tip.Position != after("b", 15) || tip.Base.ID != "a" {
+	if tip, ok := c.Tip(t.Context(), "b"); !ok || tip.Position != after("b", 15) {
 		t.Errorf("Tip = %+v, %v", tip, ok)
 	}
 }
 
 func TestForkAheadOfTheWriter(t *testing.T) {
 	f := newFixture(t)
-	w := f.writer(source)
+	w := f.writer()
 	w.base("a", 0, 0)
 	w.log("a", 0, 5, 0)
 	f.streams["b"] = bytes.Clone(f.stream("a", 8))
-	o, err := w.w.PutFork(t.Context(), Fork{Single, "b", after("a", 5), at(10), after("a", 8).Offset})
+	o, err := w.w.PutFork(t.Context(), Fork{Single, "b", after("a", 5), at(10), after("a", 8).Offset, 0})
 	f.must(err)
 	f.must(f.repo().Check(t.Context(), o))
 	f.want(Target{}, after("b", 5))
@@ -103,7 +104,7 @@ func TestForkAheadOfTheWriter(t *testing.T) {
 
 func TestLostSegment(t *testing.T) {
 	f := newFixture(t)
-	w := f.writer(source)
+	w := f.writer()
 	w.base("a", 0, 0)
 	w.log("a", 0, 5, 0)
 	newest := w.log("a", 5, 10, 5)
@@ -118,11 +119,11 @@ func TestLostSegment(t *testing.T) {
 
 func TestEveryDamageIsNoticed(t *testing.T) {
 	f := newFixture(t)
-	w := f.writer(source)
+	w := f.writer()
 	w.base("a", 2, 0)
 	w.log("a", 2, 4, 0)
 	w.log("a", 4, 6, 2)
-	_, err := f.repo().MergeSpans(t.Context(), source, at(100), time.Minute, time.Hour)
+	_, err := f.repo().MergeSpans(t.Context(), at(100), time.Minute, time.Hour)
 	f.must(err)
 	for _, o := range f.catalog().Objects {
 		good := f.objects[o.Name()]
@@ -146,7 +147,7 @@ func TestEveryDamageIsNoticed(t *testing.T) {
 
 func TestObjectUnderWrongName(t *testing.T) {
 	f := newFixture(t)
-	w := f.writer(source)
+	w := f.writer()
 	w.base("a", 0, 0)
 	other := w.log("b", 0, 5, 0).Name()
 	f.objects[w.log("a", 0, 5, 0).Name()] = f.objects[other]
@@ -156,12 +157,12 @@ func TestObjectUnderWrongName(t *testing.T) {
 
 func TestFallback(t *testing.T) {
 	f := newFixture(t)
-	w := f.writer(source)
+	w := f.writer()
 	w.base("a", 0, 0)
 	f.damage(w.log("a", 0, 10, 0))
 	base := w.base("a", 8, 8)
 	f.damage(base)
-	other := f.writer(source)
+	other := f.writer()
 	other.log("a", 0, 3, 0)
 	last := other.log("a", 3, 10, 3)
 	if p := f.want(Target{}, after("a", 10)); p.Base.End != 0 {
@@ -177,7 +178,7 @@ func TestFallback(t *testing.T) {
 
 func TestMergeDuringRestore(t *testing.T) {
 	f := newFixture(t)
-	w := f.writer(source)
+	w := f.writer()
 	w.base("a", 0, 0)
 	for n := range 5 {
 		w.log("a", n, n+1, n)
@@ -187,7 +188,7 @@ func TestMergeDuringRestore(t *testing.T) {
 	segments := 0
 	log.OnSegment = func(Segment) {
 		segments++
-		_, err := f.repo().MergeSpans(t.Context(), source, at(100), time.Minute, time.Hour)
+		_, err := f.repo().MergeSpans(t.Context(), at(100), time.Minute, time.Hour)
 		f.must(err)
 	}
 	f.must(iotest.TestReader(log, f.stream("a", 5)))
@@ -203,7 +204,7 @@ func TestSelectedDatabase(t *testing.T) {
 	}
 	stream := strings.Join(commands, "")
 	s := Segment{Shard: Single, ID: "a", End: int64(len(stream)), DB: 3, EndDB: 12, From: at(0), To: at(1)}
-	w := f.writer(source)
+	w := f.writer()
 	w.base("a", 0, 0)
 	_, err := w.w.PutSegment(t.Context(), s, strings.NewReader(stream))
 	f.must(err)
@@ -222,7 +223,7 @@ func TestSelectedDatabase(t *testing.T) {
 // A writer that is killed before its first segment can continue from its base.
 func TestTipOfInitialBase(t *testing.T) {
 	f := newFixture(t)
-	w := f.writer(source)
+	w := f.writer()
 	for id, want := range map[string]int{"a": 3, "b": -1} {
 		b := Base{Shard: Single, Position: Position{id, 10}, Time: at(0), Initial: id == "a", DB: 3}
 		_, err := w.w.PutBase(t.Context(), b, strings.NewReader("REDIS"))
@@ -235,7 +236,7 @@ func TestTipOfInitialBase(t *testing.T) {
 
 func TestIncompleteInputStoresNothing(t *testing.T) {
 	f := newFixture(t)
-	w := f.writer(source).w
+	w := f.writer().w
 	cut := io.MultiReader(strings.NewReader("REDIS"), iotest.ErrReader(io.ErrUnexpectedEOF))
 	_, baseErr := w.PutBase(t.Context(), Base{Shard: Single, Position: after("a", 0), Time: at(0)}, cut)
 	short := Segment{Shard: Single, ID: "a", End: 5, From: at(0), To: at(0)}
@@ -258,11 +259,11 @@ func TestEncryption(t *testing.T) {
 	}
 	right, public := newKey()
 	wrong, _ := newKey()
-	w := f.writer(source, public)
+	w := f.writer(public)
 	w.base("a", 1, 0)
 	w.log("a", 1, 2, 0)
 	w.log("a", 2, 20000, 1) // several chunks of age
-	if n, err := f.repo().MergeSpans(t.Context(), source, at(1e6), time.Minute, 24*time.Hour); n != 1 || err != nil {
+	if n, err := f.repo().MergeSpans(t.Context(), at(1e6), time.Minute, 24*time.Hour); n != 1 || err != nil {
 		t.Fatalf("Merge without a key = %d, %v", n, err)
 	}
 	for name, content := range f.objects {
@@ -279,60 +280,9 @@ func TestEncryption(t *testing.T) {
 	f.want(Target{}, after("a", 20000))
 }
 
-func TestTwoDatasets(t *testing.T) {
-	f := newFixture(t)
-	for _, id := range []string{"a", "b"} {
-		w := f.writer("redis://" + id)
-		w.base(id, 0, 0)
-		w.log(id, 0, 10, 0)
-	}
-	f.wantError(Target{}, "two datasets")
-	f.want(Target{Timeline: "a", Time: at(4)}, after("a", 4))
-	f.writer("redis://b").log("b", 10, 100, 10)
-	f.want(Target{}, after("b", 100))
-
-	sameName := f.writer("redis://b")
-	sameName.base("c", 0, 30)
-	sameName.log("c", 0, 70, 30)
-	f.wantError(Target{}, "two datasets")
-}
-
-func TestSlotMaps(t *testing.T) {
-	f := newFixture(t)
-	w := f.writer(source)
-	for _, w.shard = range []string{"x", "y"} {
-		w.base(w.shard, 0, 0)
-		w.log(w.shard, 0, 30, 0)
-	}
-	first := SlotMap{Time: at(0), Shards: map[string][][2]int{"x": {{0, 99}}, "y": {{100, 16383}}}}
-	second := SlotMap{Since: at(10), Time: at(12), Shards: map[string][][2]int{"y": {{0, 16383}}}}
-	_, err := w.w.PutSlotMap(t.Context(), first)
-	f.must(err)
-	newest, err := w.w.PutSlotMap(t.Context(), second)
-	f.must(err)
-	for when, want := range map[time.Time]SlotMap{at(10): first, at(12): second, {}: second} {
-		if got, err := f.catalog().SlotMapAt(t.Context(), Target{Time: when}); err != nil {
-			t.Error(err)
-		} else if !reflect.DeepEqual(got.Shards, want.Shards) {
-			t.Errorf("at %v: %v; want %v", when, got.Shards, want.Shards)
-		}
-	}
-	_, err = f.catalog().SlotMapAt(t.Context(), Target{Time: at(11)})
-	if err == nil || !strings.Contains(err.Error(), nearest(10, 12)) {
-		t.Errorf("during the change: %v", err)
-	}
-	f.want(Target{Shard: "x", Time: at(5)}, after("x", 5))
-
-	w.log("y", 30, 35, 30)
-	delete(f.objects, newest.Name())
-	if m, err := f.catalog().SlotMapAt(t.Context(), Target{}); !errors.Is(err, os.ErrNotExist) {
-		t.Errorf("without the newest map: %v, %v", m, err)
-	}
-}
-
 func TestOtherFiles(t *testing.T) {
 	f := newFixture(t)
-	name := f.writer(source).base("a", 0, 0).Name()
+	name := f.writer().base("a", 0, 0).Name()
 	f.objects["v1/notes.txt"] = nil
 	f.want(Target{}, after("a", 0))
 	f.objects["v2"+name[2:]] = nil
@@ -344,7 +294,7 @@ func TestOtherFiles(t *testing.T) {
 // Objects from a time when the clock was ahead do not make their timeline look like the current one.
 func TestLatestAfterClockWasAhead(t *testing.T) {
 	f := newFixture(t)
-	w := f.writer(source)
+	w := f.writer()
 	w.base("a", 0, 0)
 	w.log("a", 0, 10, 0)
 	w.log("a", 10, 20, 3600)
@@ -352,73 +302,4 @@ func TestLatestAfterClockWasAhead(t *testing.T) {
 	w.fork("b", "a", 30, 31)
 	w.log("b", 30, 50, 31)
 	f.want(Target{}, after("b", 50))
-}
-
-// The same holds if the clock was still ahead when the timeline ended, whether or not the failover lost writes.
-func TestLatestAfterFailoverWithClockAhead(t *testing.T) {
-	for _, forkAt := range []int{30, 25} {
-		f := newFixture(t)
-		w := f.writer(source)
-		w.base("a", 0, 0)
-		w.log("a", 0, 10, 0)
-		w.log("a", 10, 30, 3600)
-		w.fork("b", "a", forkAt, 31)
-		w.log("b", forkAt, 50, 31)
-		f.want(Target{}, after("b", 50))
-	}
-}
-
-// restart stores the first base of a timeline that no fork leads to, as a writer does whose last position was previous.
-func (w *testWriter) restart(id string, n, second int, previous Position) {
-	w.base(id, n, second)
-	w.must(w.w.PutEnds(w.Context(), w.catalog(), w.shard, id, previous, at(second)))
-}
-
-// Without a fork, the recorded ends decide which timeline is the latest.
-func TestLatestAfterRestartWithClockAhead(t *testing.T) {
-	f := newFixture(t)
-	w := f.writer(source)
-	w.restart("a", 0, 3600, Position{})
-	w.log("a", 0, 10, 3600)
-	w.restart("b", 10, 1800, after("a", 20))
-	w.log("a", 10, 20, 3610) // was still in the spool
-	f.want(Target{}, after("b", 10))
-	f.want(Target{Timeline: "a"}, after("a", 20))
-	f.want(Target{Time: at(3605)}, after("a", 5))
-
-	w = f.writer(source) // has lost its spool
-	w.restart("c", 5, 30, Position{})
-	f.want(Target{}, after("c", 5))
-
-	// The source returns to a timeline.
-	f.must(w.w.PutEnds(t.Context(), f.catalog(), Single, "b", after("c", 5), at(10)))
-	w.log("b", 10, 12, 10)
-	f.want(Target{}, after("b", 12))
-}
-
-// An end says nothing about another source, or about a timeline that goes on.
-func TestEndsDoNotHideTwoDatasets(t *testing.T) {
-	for _, other := range []string{source, "redis://other"} {
-		f := newFixture(t)
-		first, second := f.writer(source), f.writer(other)
-		first.base("a", 0, 0)
-		second.restart("b", 0, 1, Position{})
-		first.log("a", 0, 100, 0)
-		second.log("b", 0, 100, 1)
-		f.wantError(Target{}, "two datasets")
-	}
-}
-
-// An end does not order related timelines. Here the parent seems to go on, because its last segment was in the spool.
-func TestEndsDoNotUndoFailover(t *testing.T) {
-	f := newFixture(t)
-	w := f.writer(source)
-	w.base("a", 0, 0)
-	w.log("a", 0, 10, 0)
-	w.restart("c", 0, 200, after("b", 100))
-	w.log("a", 10, 20, 10)
-	w.fork("b", "a", 20, 20)
-	w.log("b", 20, 100, 20)
-	f.want(Target{}, after("c", 0))
-	f.want(Target{Timeline: "b"}, after("b", 100))
 }

@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"io/fs"
 	"slices"
 	"time"
@@ -15,25 +13,21 @@ import (
 // that jumps ahead makes everything expire.
 const maxPause = 2 * time.Hour
 
-// Prune deletes the objects of source that no restore to a time within the last retention needs, and returns them.
-// It needs no key. docs/backup-format.md has the rules. If a base that would replace older ones is damaged, Prune
-// keeps those, and returns an error once.
-func (r *Repository) Prune(
-	ctx context.Context, source string, now time.Time, retention time.Duration,
-) ([]Object, error) {
-	if retention <= 0 {
-		return nil, fmt.Errorf("the retention %v is not positive", retention)
-	}
+// Prune deletes the objects that the repository's retention does not ask for, and returns them. It needs no key.
+// docs/backup-format.md has the rules. If a base that would replace older ones is damaged, Prune keeps those, and
+// returns an error once.
+func (r *Repository) Prune(ctx context.Context, now time.Time) ([]Object, error) {
 	r.forgetMissing()
 	c, err := r.Catalog(ctx)
 	if err != nil {
 		return nil, err
 	}
-	source = hashSource(source)
-	cutoff := c.cutoff(source, now, retention)
-	obsolete := c.obsoleteEnds(source)
+	config, err := c.Config(ctx)
+	if err != nil || config.Retention.Period <= 0 {
+		return nil, err
+	}
 	var damage error
-	expired, anchors := c.expired(ctx, source, cutoff)
+	expired, anchors := c.expired(now, config.Retention)
 	for len(expired) > 0 {
 		err := r.checkAnchors(ctx, anchors)
 		if err == nil {
@@ -46,43 +40,35 @@ func (r *Repository) Prune(
 			return nil, err
 		}
 		damage = errors.Join(damage, err)
-		c = r.newCatalog(c.Objects)
-		expired, anchors = c.expired(ctx, source, cutoff)
+		c = r.newCatalog(slices.Concat(c.Objects, c.ends))
+		expired, anchors = c.expired(now, config.Retention)
 	}
-	// Forks go last, so that the next call still knows the relatives of what an interruption leaves.
-	for _, forks := range []bool{false, true} {
-		for _, o := range c.Objects {
-			if expired[o] && (o.Kind == KindFork) == forks {
+	// Exits go last, so that the next call still knows the successors of what an interruption leaves.
+	var obsolete []Object
+	for _, exits := range []bool{false, true} {
+		for _, o := range slices.Concat(c.Objects, c.ends) {
+			if expired[o] && (o.Kind == KindFork || o.Kind == KindEnd) == exits {
 				obsolete = append(obsolete, o)
 			}
 		}
 	}
-	for i, o := range obsolete {
-		if err := r.store.Delete(ctx, o.Name()); err != nil {
-			return obsolete[:i], errors.Join(damage, err)
-		}
-	}
-	return obsolete, damage
+	deleted, err := r.deleteAll(ctx, obsolete)
+	return deleted, errors.Join(damage, err)
 }
 
-// checkAnchors verifies the bases that it has not verified before.
 func (r *Repository) checkAnchors(ctx context.Context, bases []Object) error {
 	for _, o := range bases {
-		if _, ok := r.intact.Load(o.Name()); ok {
-			continue
-		}
-		if err := r.checkFrames(ctx, o); err != nil {
+		if err := r.CheckOnce(ctx, o); err != nil {
 			return err
 		}
-		r.intact.Store(o.Name(), true)
 	}
 	return nil
 }
 
 // cutoff returns the start of the period that must stay restorable.
-func (c *Catalog) cutoff(source string, now time.Time, retention time.Duration) time.Time {
+func (c *Catalog) cutoff(now time.Time, retention time.Duration) time.Time {
 	for _, o := range slices.Backward(c.Objects) {
-		if o.Source != source || !o.To.Before(now) {
+		if !o.To.Before(now) {
 			continue
 		}
 		pause := min(now.Sub(o.To), maxPause)
@@ -95,25 +81,20 @@ func (c *Catalog) cutoff(source string, now time.Time, retention time.Duration) 
 	return now.Add(-retention)
 }
 
-// expired returns the objects that source may delete, and the bases at which the rest of its history then starts.
-func (c *Catalog) expired(
-	ctx context.Context, source string, cutoff time.Time,
-) (expired map[Object]bool, anchors []Object) {
+// expired returns the objects that may be deleted, and the bases at which the rest of the history then starts.
+func (c *Catalog) expired(now time.Time, retention Retention) (expired map[Object]bool, anchors []Object) {
+	cutoff := c.cutoff(now, retention.Period)
 	expired = map[Object]bool{}
-	var oldBases []Object
-	for _, o := range c.Objects {
-		if o.Kind == KindSlots || !o.To.Before(cutoff) || !c.timelines[o.ID].sources[source] {
-			continue
-		}
-		expired[o] = true
-		if o.Kind == KindBase && c.faults[o] == nil {
-			oldBases = append(oldBases, o)
+	for _, o := range slices.Concat(c.Objects, c.ends) {
+		if o.To.Before(cutoff) {
+			expired[o] = true
 		}
 	}
 	// The sparing comes afterwards: what one timeline keeps must not make another look recent.
 	oldest := map[*timeline]int64{}
 	for _, t := range c.timelines {
-		if len(t.objects) > 0 && !c.superseded(ctx, t, oldBases) {
+		isLongPast := func(e exit) bool { return t.isSupersededBy(e) && e.time.Before(cutoff) }
+		if len(t.objects) > 0 && (!slices.ContainsFunc(t.exits, isLongPast) || !c.isDispensable(t, t)) {
 			oldest[t] = t.tip
 		}
 		for _, o := range t.objects {
@@ -123,82 +104,78 @@ func (c *Catalog) expired(
 		}
 	}
 	for t, offset := range oldest {
-		base := c.spare(t, offset, expired)
-		if base.Kind != "" && t.family.sources[source] {
+		if base := c.spare(t, offset, expired); base.Kind != "" {
 			anchors = append(anchors, base)
 		}
 	}
-	c.expireSlotMaps(source, cutoff, expired)
+	days, months := c.periodStarts(now, retention.Daily, dayOf), c.periodStarts(now, retention.Monthly, monthOf)
+	for _, start := range slices.Concat(days, months) {
+		if common := c.spareFirstState(start, expired); common.After(start) {
+			c.spareFirstState(common, expired)
+		}
+	}
+	c.spareExits(expired)
 	return expired, anchors
 }
 
-// superseded reports whether one of the bases makes the last state of t dispensable.
-func (c *Catalog) superseded(ctx context.Context, t *timeline, bases []Object) bool {
-	var unrelated []Object
-	for _, b := range bases {
-		switch {
-		case b.ID == t.id || !b.To.After(t.last().To):
-		case c.timelines[b.ID].family == t.family:
-			return true
-		case t.family.shards[b.Shard] && b.Keys > 0:
-			unrelated = append(unrelated, b)
+func dayOf(t time.Time) time.Time {
+	return time.Date(t.Year(), t.Month(), t.Day(), 0, 0, 0, 0, time.UTC)
+}
+func monthOf(t time.Time) time.Time { return time.Date(t.Year(), t.Month(), 1, 0, 0, 0, 0, time.UTC) }
+
+// periodStarts returns the starts of the last n days or months. Only those that have objects count, so that neither an
+// outage nor a clock that jumps ahead uses them up.
+func (c *Catalog) periodStarts(now time.Time, n int, startOf func(time.Time) time.Time) (starts []time.Time) {
+	for _, o := range slices.Backward(c.Objects) {
+		if len(starts) < n && o.To.Before(now) {
+			now = startOf(o.To)
+			starts = append(starts, now)
 		}
 	}
-	if len(unrelated) == 0 {
-		return false
-	}
-	// An unrelated timeline can be the same dataset after a restart, but also another one, or a server that has lost
-	// its data. Only the first starts with as many keys as t ended with. Any dataset may grow to that number later.
-	keys, err := c.lastKeys(ctx, t)
-	return err == nil && slices.ContainsFunc(unrelated, func(b Object) bool {
-		if max(b.Keys-keys, keys-b.Keys) > keys/10 {
-			return keys == 0
-		}
-		s, err := c.repo.summarize(ctx, b)
-		return err == nil && s.initial
-	})
+	return starts
 }
 
-// lastKeys returns the last known number of keys of t other than 0, or 0 if it had none since its newest base.
-func (c *Catalog) lastKeys(ctx context.Context, t *timeline) (int64, error) {
-	for _, o := range slices.Backward(t.objects) {
-		if o.Kind == KindBase {
-			return o.Keys, nil
-		}
-		if o.Kind != KindSegment || c.faults[o] != nil {
+// spareFirstState removes from expired what each shard needs for its first restorable segment from the time start on.
+// If some shards have a gap then, it returns a time at which the last of those that return within a day is back.
+func (c *Catalog) spareFirstState(start time.Time, expired map[Object]bool) (common time.Time) {
+	var first time.Time
+	done := map[string]bool{}
+	for _, o := range c.Objects {
+		if o.Kind != KindSegment || o.To.Before(start) || done[o.Shard] {
 			continue
 		}
-		if s, err := c.repo.summarize(ctx, o); err != nil || s.keys > 0 {
-			return s.keys, err
+		last := Position{o.ID, o.End}
+		base, _, end := c.routeFrom(last, o.Start)
+		if end != last.Offset {
+			continue
+		}
+		done[o.Shard] = true
+		first = cmp.Or(first, o.To)
+		if o.From.After(start) && o.From.Sub(first) < 24*time.Hour {
+			common = o.From.Add(min(o.To.Sub(o.From), time.Second)) // its first claim can take a moment
+		}
+		for _, p := range c.pieces(last) {
+			if *p.Object == base || *p.Object == o || (p.end > base.End && p.Start < o.End) {
+				delete(expired, *p.Object)
+			}
 		}
 	}
-	base, _, _ := c.route(Position{t.id, t.tip})
-	return base.Keys, nil
+	return common
 }
 
-// A summary is what Prune needs to know from the headers of an object.
-type summary struct {
-	keys    int64 // the last number other than 0
-	initial bool
-}
-
-// summarize reads an object only once, because Prune asks again for as long as it keeps a timeline.
-func (r *Repository) summarize(ctx context.Context, o Object) (summary, error) {
-	if s, ok := r.summaries.Load(o.Name()); ok {
-		return s.(summary), nil
-	}
-	var s summary
-	err := r.scan(ctx, o, func(f *frameReader) error {
-		s = summary{cmp.Or(f.header.Keys, s.keys), f.header.Initial}
-		if o.Kind == KindBase {
-			return io.EOF
+// spareExits removes from expired the exits of the timelines that keep an object, which would otherwise become heads.
+func (c *Catalog) spareExits(expired map[Object]bool) {
+	isKept := func(o Object) bool { return !expired[o] }
+	for again := true; again; { // a fork is also an object of the next timeline
+		again = false
+		for o := range expired {
+			isExit := o.Kind == KindFork || o.Kind == KindEnd
+			if isExit && slices.ContainsFunc(c.timelines[cmp.Or(o.Parent, o.ID)].objects, isKept) {
+				delete(expired, o)
+				again = true
+			}
 		}
-		return nil
-	})
-	if err == nil {
-		r.summaries.Store(o.Name(), s)
 	}
-	return s, err
 }
 
 // spare removes from expired all copies of what restores of t from offset on can need. It returns the base that they
@@ -221,20 +198,4 @@ func (c *Catalog) spare(t *timeline, offset int64, expired map[Object]bool) Obje
 		}
 	}
 	return base
-}
-
-// expireSlotMaps adds the slot maps that were replaced before the oldest remaining base.
-func (c *Catalog) expireSlotMaps(source string, cutoff time.Time, expired map[Object]bool) {
-	var previous Object
-	for _, o := range c.Objects {
-		if (o.Kind == KindBase && !expired[o]) || !o.To.Before(cutoff) {
-			return
-		}
-		if o.Kind == KindSlots && o.Source == source {
-			if previous.Kind != "" {
-				expired[previous] = true
-			}
-			previous = o
-		}
-	}
 }

@@ -1,6 +1,7 @@
 package repository
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -23,112 +24,112 @@ func (w *testWriter) history(id string, from, to int) (bases []Object) {
 
 func TestPruneKeepsTheBaseBeforeTheWindow(t *testing.T) {
 	f := newFixture(t)
-	f.writer(source).history("a", 0, 100)
-	f.prune(source, 100, 25)
+	f.writer().history("a", 0, 100)
+	f.prune(100, 25)
 	f.want(Target{Time: at(75)}, after("a", 75))
 	f.wantError(Target{Time: at(65)}, nearest(70))
 }
 
 func TestPruneOfIdleSource(t *testing.T) {
 	f := newFixture(t)
-	w := f.writer(source)
+	w := f.writer()
 	for second := range 100 {
 		w.base("a", 5, second)
 		w.log("a", 5, 5, second)
 	}
-	f.prune(source, 100, 10)
+	f.prune(100, 10)
 	f.want(Target{Time: at(90)}, after("a", 5))
-	if len(f.objects) > 22 {
+	if len(f.objects) > 23 {
 		t.Errorf("%d objects remain", len(f.objects))
 	}
 }
 
 func TestPruneChecksTheBase(t *testing.T) {
 	f := newFixture(t)
-	f.damage(f.writer(source).history("a", 0, 100)[7])
-	if _, err := f.repo().Prune(t.Context(), source, at(100), 25*time.Second); !errors.Is(err, ErrDamaged) {
+	f.damage(f.writer().history("a", 0, 100)[7])
+	f.retain(Retention{Period: 25 * time.Second})
+	if _, err := f.repo().Prune(t.Context(), at(100)); !errors.Is(err, ErrDamaged) {
 		t.Errorf("Prune: %v", err)
 	}
 	f.want(Target{Time: at(75)}, after("a", 75))
 }
 
-func TestPruneSparesAnotherDataset(t *testing.T) {
+// Whatever the number of keys, the last state of a timeline stays until something supersedes it.
+func TestPruneKeepsHeads(t *testing.T) {
 	f := newFixture(t)
-	f.writer(source).history("a", 0, 50)
-	f.writer("redis://other").history("b", 100, 200)
-	deleted := f.prune("redis://other", 200, 1)
-	if len(deleted) == 0 || slices.ContainsFunc(deleted, func(o Object) bool { return o.ID != "b" }) {
-		t.Errorf("deleted %v", deleted)
-	}
-}
-
-func TestPruneWithCrashLoop(t *testing.T) {
-	f := newFixture(t)
-	w := f.writer(source)
-	w.history("a", 0, 50)
-	for i := range 20 {
-		w.base(fmt.Sprint("empty", i), i%2, 100+10*i)
-	}
-	f.prune(source, 300, 20)
-	f.want(Target{Time: at(50)}, after("a", 50))
-
-	// The server restarts once more with its one key, and then with the data.
-	w.base("small", 1, 295)
-	w.base("b", 50, 300)
-	w.log("b", 50, 150, 300)
-	f.prune(source, 400, 20)
-	if r := f.catalog().Ranges(); len(r) != 2 || r[0].ID != "small" || r[1].ID != "b" {
-		t.Errorf("Ranges = %+v; want only the newest timeline of each size", r)
-	}
-}
-
-func TestPruneTellsRestartsFromOtherDatasets(t *testing.T) {
-	for name, c := range map[string]struct {
-		keys      []int // of the bases of the next timeline
-		isRestart bool
-	}{
-		"same data":             {[]int{97}, true},
-		"larger dataset":        {[]int{300}, false},
-		"smaller dataset":       {[]int{60}, false},
-		"lost data":             {[]int{1}, false},
-		"lost data that regrew": {[]int{1, 100}, false},
-	} {
-		t.Run(name, func(t *testing.T) {
-			f := newFixture(t)
-			w := f.writer(source)
-			w.base("a", 0, 0)
-			w.log("a", 0, 100, 0)
-			for i, keys := range c.keys {
-				w.base("b", keys, 200+i)
-			}
-			f.prune(source, 300, 20)
-			if _, err := f.restore(f.catalog(), Target{Position: after("a", 100)}); (err != nil) != c.isRestart {
-				t.Errorf("restore of the first timeline: %v", err)
-			}
-		})
-	}
-}
-
-// Another dataset of the same size looks like a restart. The old one still stays for the whole retention period, and
-// its end is recorded for as long as it stays.
-func TestPruneAfterReplacementOfSameSize(t *testing.T) {
-	f := newFixture(t)
-	w := f.writer(source)
+	w := f.writer()
 	w.history("a", 0, 100)
-	w.restart("b", 100, 110, after("a", 100))
-	w.log("b", 100, 200, 110)
-	f.prune(source, 140, 45)
-	f.want(Target{Time: at(95)}, after("a", 95))
-	f.prune(source, 155, 45)
+	w.history("b", 100, 300)
+	f.prune(250, 20)
 	f.want(Target{Timeline: "a"}, after("a", 100))
-	if ends := f.catalog().ends; len(ends) != 1 {
-		t.Errorf("got the ends %v; want one", ends)
+	f.wantError(Target{Position: after("a", 50)})
+
+	f.must(f.catalog().Retire(t.Context(), []string{"a"}, at(260)))
+	f.prune(270, 20)
+	f.want(Target{Timeline: "a"}, after("a", 100))
+	f.prune(290, 20)
+	if c := f.catalog(); c.Has("a") || len(c.ends) > 0 {
+		t.Errorf("the retired timeline remains: %v, %v", c.Objects, c.ends)
 	}
-	f.prune(source, 156, 45)
-	f.prune(source, 157, 45)
-	if len(f.objects) != 2 {
-		t.Errorf("%d objects remain; want the base and the segment of the new dataset", len(f.objects))
+}
+
+func TestPruneNeedsTheConfiguration(t *testing.T) {
+	f := newFixture(t)
+	f.writer().history("a", 0, 100)
+	f.retain(Retention{Period: time.Second})
+	f.retain(Retention{Period: 900 * time.Second})
+	name := f.catalog().configName
+	f.objects[name] = bytes.Replace(f.objects[name], []byte("900"), []byte("1"), 1)
+	if deleted, err := f.repo().Prune(t.Context(), at(100)); len(deleted) > 0 || !errors.Is(err, ErrNoConfig) {
+		t.Errorf("with a damaged configuration: %v, %v", deleted, err)
 	}
+}
+
+// A source has one command every two hours, a base every day and a failover every ten, and is pruned daily.
+func TestDailyAndMonthlyStates(t *testing.T) {
+	const step, day, days = 7200, 12, 95 // until April 6
+	f := newFixture(t)
+	f.retain(Retention{Period: 48 * time.Hour, Daily: 5, Monthly: 3})
+	w, id := f.writer(), "t0"
+	w.base(id, 0, 0)
+	for n := range days * day {
+		if n%(10*day) == 7 {
+			parent := id
+			id = fmt.Sprint("t", n)
+			w.fork(id, parent, n, n*step)
+		}
+		if n%day == 5 {
+			w.base(id, n, n*step)
+			_, err := f.repo().Prune(t.Context(), at(n*step+1))
+			f.must(err)
+		}
+		w.log(id, n, n+1, n*step)
+	}
+	var kept []int
+	for d := range days {
+		if _, err := f.restore(f.catalog(), Target{Time: at(d * day * step)}); err == nil {
+			kept = append(kept, d)
+		}
+	}
+	if want := []int{31, 59, 90, 91, 92, 93, 94}; !slices.Equal(kept, want) {
+		t.Errorf("the days %d can be restored, want %d", kept, want)
+	}
+	f.want(Target{}, after(id, days*day))
+}
+
+// One shard starts later than the other, and the daily state has a time that is common to both.
+func TestDailyStateOfCluster(t *testing.T) {
+	f := newFixture(t)
+	f.retain(Retention{Period: time.Second, Daily: 1})
+	w := f.writer()
+	for shard, start := range map[string]int{"a": 0, "b": 50} {
+		w.shard = shard
+		w.history(shard, start, 200)
+	}
+	_, err := f.repo().Prune(t.Context(), at(200))
+	f.must(err)
+	f.want(Target{Position: after("a", 55)}, after("a", 55))
+	f.want(Target{Position: after("b", 55)}, after("b", 55))
 }
 
 func TestLargeSegmentsAreMergedOnce(t *testing.T) {
@@ -136,18 +137,18 @@ func TestLargeSegmentsAreMergedOnce(t *testing.T) {
 	var objects []Object
 	for n := range 3600 {
 		objects = append(objects, Object{
-			Kind: KindSegment, Shard: Single, ID: "a", Source: source, Start: int64(n), End: int64(n + 1),
+			Kind: KindSegment, Shard: Single, ID: "a", Start: int64(n), End: int64(n + 1),
 			From: at(n - 1), To: at(n), Size: 10 << 20,
 		})
 	}
 	var merged []Object
-	for _, g := range f.repo().newCatalog(objects).mergeGroups(source, at(3600), time.Minute, 24*time.Hour) {
+	for _, g := range f.repo().newCatalog(objects).mergeGroups(at(3600), time.Minute, 24*time.Hour) {
 		merged = append(merged, g.whole)
 	}
 	if len(merged) != 60 {
 		t.Errorf("got %d merged segments; want one for each minute", len(merged))
 	}
-	if again := f.repo().newCatalog(merged).mergeGroups(source, at(7200), time.Minute, time.Hour); len(again) > 0 {
+	if again := f.repo().newCatalog(merged).mergeGroups(at(7200), time.Minute, time.Hour); len(again) > 0 {
 		t.Errorf("%d groups would be copied again", len(again))
 	}
 }
@@ -155,10 +156,10 @@ func TestLargeSegmentsAreMergedOnce(t *testing.T) {
 func TestPruneWithClockAhead(t *testing.T) {
 	const year = 365 * 86400
 	f := newFixture(t)
-	w := f.writer(source)
+	w := f.writer()
 	w.history("a", 0, 50)
 	w.base("a", 50, year)
-	if deleted := f.prune(source, 2*year, 86400); len(deleted) > 0 {
+	if deleted := f.prune(2*year, 86400); len(deleted) > 0 {
 		t.Errorf("deleted %v", deleted)
 	}
 }
@@ -194,6 +195,9 @@ func (s *simulation) step() {
 		if event == 0 {
 			s.writers[i].fork(s.id, parent, s.n, s.now()+1)
 		} else {
+			if s.rng.IntN(2) == 0 {
+				s.writers[i].end(after(parent, s.n), s.id, s.now()+1)
+			}
 			s.n = s.rng.IntN(50)
 			s.writers[i].base(s.id, s.n, s.now()+1)
 		}
@@ -204,7 +208,7 @@ func (s *simulation) step() {
 		s.writers[i].base(s.id, s.n, s.now())
 	case event < 6:
 		s.flush(i)
-		s.writers[i] = s.writer(source)
+		s.writers[i] = s.writer()
 	case event < 25:
 		s.flush(i)
 	}
@@ -213,7 +217,7 @@ func (s *simulation) step() {
 }
 
 // maintain merges and prunes. On the way, the process may crash, or another may do the same.
-func (s *simulation) maintain(retention int) {
+func (s *simulation) maintain() {
 	changes := s.rng.IntN(20)
 	s.beforeChange = func() error {
 		changes--
@@ -223,13 +227,13 @@ func (s *simulation) maintain(retention int) {
 		if s.rng.IntN(2) == 0 {
 			return errCrash
 		}
-		s.maintain(retention)
+		s.maintain()
 		return nil
 	}
 	defer func() { s.beforeChange = nil }()
 	r := s.repo()
-	_, mergeErr := r.MergeSpans(s.Context(), source, at(s.now()), 10*time.Second, 30*time.Second)
-	_, pruneErr := r.Prune(s.Context(), source, at(s.now()), time.Duration(retention)*time.Second)
+	_, mergeErr := r.MergeSpans(s.Context(), at(s.now()), 10*time.Second, 30*time.Second)
+	_, pruneErr := r.Prune(s.Context(), at(s.now()))
 	for _, err := range []error{mergeErr, pruneErr} {
 		if !errors.Is(err, errCrash) {
 			s.must(err)
@@ -256,13 +260,14 @@ func TestRandomHistories(t *testing.T) {
 	for seed := range campaign.Seeds(t, 50) {
 		s := &simulation{fixture: newFixture(t), rng: rand.New(rand.NewPCG(seed, 0)), id: "first"}
 		s.truth = []Position{after(s.id, 0)}
-		s.writers = [2]*testWriter{s.writer(source), s.writer(source)}
+		s.writers = [2]*testWriter{s.writer(), s.writer()}
 		s.writers[0].base(s.id, 0, 0)
 		retention := 1 + s.rng.IntN(60)
+		s.retain(Retention{Period: time.Duration(retention) * time.Second})
 		for i := range 120 {
 			s.step()
 			if i%15 == 14 {
-				s.maintain(retention)
+				s.maintain()
 			}
 		}
 		s.flush(0)
@@ -286,7 +291,7 @@ func TestRandomHistories(t *testing.T) {
 
 func BenchmarkPlanAmong100000Objects(b *testing.B) {
 	o := Object{Kind: KindBase, Shard: Single, ID: strings.Repeat("a", 40), From: at(0), To: at(0)}
-	o.Source, o.Writer = "source", "writer"
+	o.KeyID, o.Writer = "plain", "writer"
 	m := &memory{objects: map[string][]byte{}}
 	for n := range 100_000 {
 		m.objects[o.Name()] = nil
@@ -297,7 +302,7 @@ func BenchmarkPlanAmong100000Objects(b *testing.B) {
 	for b.Loop() {
 		c, err := (&Repository{store: m}).Catalog(b.Context())
 		if err == nil {
-			_, err = c.Plan(b.Context(), Target{})
+			_, err = c.Cuts(b.Context(), time.Time{}, nil)
 		}
 		if err != nil {
 			b.Fatal(err)
@@ -307,7 +312,7 @@ func BenchmarkPlanAmong100000Objects(b *testing.B) {
 
 func TestMergeStopsAtHoleAndDamage(t *testing.T) {
 	f := newFixture(t)
-	w := f.writer(source)
+	w := f.writer()
 	w.base("a", 0, 0)
 	for n := range 7 {
 		o := w.log("a", n, n+1, n)
@@ -319,7 +324,7 @@ func TestMergeStopsAtHoleAndDamage(t *testing.T) {
 	}
 	r := f.repo()
 	for _, want := range []error{ErrDamaged, nil} {
-		if _, err := r.MergeSpans(t.Context(), source, at(100), time.Minute, time.Hour); !errors.Is(err, want) {
+		if _, err := r.MergeSpans(t.Context(), at(100), time.Minute, time.Hour); !errors.Is(err, want) {
 			t.Errorf("got %v; want %v", err, want)
 		}
 	}

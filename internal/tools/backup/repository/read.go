@@ -36,7 +36,7 @@ func (p *Plan) Read(ctx context.Context, use func(rdb io.Reader, log *Log) error
 
 // readOnce returns the failure of the repository, if there was one, or else the error of use.
 func (p *Plan) readOnce(ctx context.Context, use func(io.Reader, *Log) error) (fault, err error) {
-	base := &objectReader{repo: p.catalog.repo, object: p.Base}
+	base := &objectReader{repo: p.catalog.repo, object: p.Base, source: &prefetcher{store: p.catalog.repo.store}}
 	defer base.close()
 	if fault := base.seek(ctx, -1); fault != nil {
 		return fault, nil
@@ -59,6 +59,7 @@ func (p *Plan) readOnce(ctx context.Context, use func(io.Reader, *Log) error) (f
 type objectReader struct {
 	repo    *Repository
 	object  Object
+	source  *prefetcher
 	body    io.Closer
 	frames  *frameReader
 	content *content
@@ -68,7 +69,7 @@ type objectReader struct {
 // seek moves to the first frame that has content beyond offset.
 func (r *objectReader) seek(ctx context.Context, offset int64) error {
 	if r.body == nil {
-		body, err := r.repo.store.Get(ctx, r.object.Name())
+		body, err := r.source.open(ctx, r.object)
 		if err != nil {
 			return r.repo.blame(r.object, err)
 		}
@@ -122,6 +123,7 @@ type Log struct {
 	offset    int64
 	end       Position
 	chain     []piece // the first is being read
+	ahead     prefetcher
 	reader    *objectReader
 	left      int64 // bytes to read from the current frame
 	announced bool
@@ -130,16 +132,13 @@ type Log struct {
 
 // OpenLog returns the stream of the timeline id between two offsets, of which start is between commands.
 func (c *Catalog) OpenLog(ctx context.Context, id string, start, end int64) (*Log, error) {
-	l := &Log{ctx: ctx, catalog: c, offset: start, end: Position{id, end}}
+	l := &Log{ctx: ctx, catalog: c, offset: start, end: Position{id, end}, ahead: prefetcher{store: c.repo.store}}
 	l.chain, _ = cover(c.pieces(l.end), start)
 	if start < end {
 		if err := l.advance(&l.DB); err != nil {
 			l.Close()
 			return nil, err
 		}
-		// A connection that idles while a large base is loaded would time out.
-		l.Close()
-		l.left = 0
 	}
 	return l, nil
 }
@@ -168,7 +167,7 @@ func (l *Log) advance(db *int) error {
 // reroute finds the rest of the log in a new listing. Fault, if not nil, is why the previous way failed.
 func (l *Log) reroute(fault error) error {
 	l.Close()
-	_, err := retry(l.ctx, l.catalog, func(c *Catalog) (int64, error) {
+	_, err := Retry(l.ctx, l.catalog, func(c *Catalog) (int64, error) {
 		c = c.repo.newCatalog(slices.Clone(c.Objects)) // with the faults that were found since
 		var end int64
 		l.catalog = c
@@ -185,7 +184,8 @@ func (l *Log) reroute(fault error) error {
 
 func (l *Log) enter(db *int) error {
 	if l.reader == nil {
-		l.reader = &objectReader{repo: l.catalog.repo, object: *l.chain[0].Object}
+		l.ahead.expect(l.ctx, l.chain)
+		l.reader = &objectReader{repo: l.catalog.repo, object: *l.chain[0].Object, source: &l.ahead}
 	}
 	if err := l.reader.seek(l.ctx, l.offset); err != nil {
 		return err

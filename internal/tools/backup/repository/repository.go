@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"sync"
+	"sync/atomic"
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
@@ -38,15 +39,18 @@ type Repository struct {
 	store      store.Store
 	identities []age.Identity
 
-	faults    sync.Map // object name to *ObjectError
-	intact    sync.Map // the names of the bases that Prune has checked
-	summaries sync.Map // object name to summary
+	faults sync.Map                    // object name to *ObjectError
+	intact sync.Map                    // the Objects that CheckOnce has checked
+	config atomic.Pointer[namedConfig] // the last one that was read
+
+	mu       sync.Mutex
+	segments map[Object][]Segment // the cache of segmentsIn
 }
 
 // Open returns the repository in a store, without accessing it. The files hold age private keys, which only the
 // reading of encrypted keys and values needs.
 func Open(s store.Store, identityFiles ...string) (*Repository, error) {
-	r := &Repository{store: s}
+	r := &Repository{store: s, segments: map[Object][]Segment{}}
 	for _, name := range identityFiles {
 		f, err := os.Open(name)
 		if err != nil {
@@ -105,6 +109,51 @@ func (r *Repository) scan(ctx context.Context, o Object, visit func(*frameReader
 // checkFrames verifies the checksums of o, which needs no key.
 func (r *Repository) checkFrames(ctx context.Context, o Object) error {
 	return r.scan(ctx, o, func(*frameReader) error { return nil })
+}
+
+// CheckOnce verifies the checksums of o, unless it has done so before and the size is still the same. It needs no key.
+func (r *Repository) CheckOnce(ctx context.Context, o Object) error {
+	if _, ok := r.intact.Load(o); ok {
+		return nil
+	}
+	if err := r.checkFrames(ctx, o); err != nil {
+		return err
+	}
+	r.intact.Store(o, true)
+	return nil
+}
+
+// segmentsIn describes the frames of a segment. Planning asks for the same few objects many times.
+func (r *Repository) segmentsIn(ctx context.Context, o Object) ([]Segment, error) {
+	const maxCached = 64
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if segments, ok := r.segments[o]; ok {
+		return segments, nil
+	}
+	var segments []Segment
+	err := r.scan(ctx, o, func(f *frameReader) error {
+		segments = append(segments, f.segment())
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	if len(r.segments) == maxCached {
+		clear(r.segments)
+	}
+	r.segments[o] = segments
+	return segments, nil
+}
+
+// deleteAll deletes objects in the given order, and returns those that it has deleted.
+func (r *Repository) deleteAll(ctx context.Context, objects []Object) ([]Object, error) {
+	for i, o := range objects {
+		if err := r.store.Delete(ctx, o.Name()); err != nil {
+			return objects[:i], err
+		}
+	}
+	return objects, nil
 }
 
 // Check reads, decrypts and decompresses all of an object. Its error is an *ObjectError. An object that a running

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"io"
-	"os"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -28,43 +27,39 @@ var encoders = sync.Pool{New: func() any {
 // A Writer adds objects to a store. Its methods are safe for concurrent use, and return the object that they stored.
 type Writer struct {
 	store      store.Store
-	source     string
 	id         string
-	recipients []age.Recipient
-	slotsTime  atomic.Int64 // of the newest slot map, which segments mention so that its loss is noticed
+	encryption atomic.Pointer[encryption]
 }
 
-// NewWriter returns a Writer for the backups of source, which is a name that stays the same when the program or the
-// servers restart, such as the address that the user gave. If there are recipients, keys and values are encrypted to
-// them. Each is an age public key or the name of a file of such keys.
-func NewWriter(s store.Store, source string, recipients []string) (*Writer, error) {
-	w := &Writer{store: s, source: hashSource(source), id: strings.ToLower(rand.Text()[:10])}
-	for _, recipient := range recipients {
-		if strings.HasPrefix(recipient, "AGE-SECRET-KEY-") {
-			return nil, fmt.Errorf("a recipient is a private key; use its public key, which starts with %q", "age1")
+type encryption struct {
+	keyID      string
+	recipients []age.Recipient
+}
+
+// NewWriter returns a Writer, which does not encrypt until Configure is called.
+func NewWriter(s store.Store) *Writer {
+	w := &Writer{store: s, id: strings.ToLower(rand.Text()[:10])}
+	w.encryption.Store(&encryption{keyID: Config{}.KeyID()})
+	return w
+}
+
+// Configure makes w encrypt the keys and values in further objects to the recipients of config.
+func (w *Writer) Configure(config Config) (err error) {
+	e := &encryption{keyID: config.KeyID()}
+	if len(config.Recipients) > 0 {
+		if e.recipients, err = parseRecipients(strings.Join(config.Recipients, "\n")); err != nil {
+			return fmt.Errorf("the recipients of the repository: %w", err)
 		}
-		text := []byte(recipient)
-		if !strings.HasPrefix(recipient, "age1") {
-			var err error
-			if text, err = os.ReadFile(recipient); err != nil {
-				return nil, fmt.Errorf("the recipient is neither an age public key nor a file: %w", err)
-			}
-		}
-		//nolint:staticcheck // the age-keygen of Debian 12 makes only X25519 keys
-		parsed, err := age.ParseRecipients(strings.NewReader(string(text)))
-		if err != nil {
-			return nil, fmt.Errorf("recipient %s: %w", recipient, err)
-		}
-		w.recipients = append(w.recipients, parsed...)
 	}
-	return w, nil
+	w.encryption.Store(e)
+	return nil
 }
 
 // PutBase stores the RDB file that rdb yields. If reading fails, nothing is stored.
 func (w *Writer) PutBase(ctx context.Context, b Base, rdb io.Reader) (Object, error) {
 	offset := b.Position.Offset
 	o := Object{Kind: KindBase, Shard: b.Shard, ID: b.Position.ID, Start: offset, End: offset, From: b.Time, To: b.Time}
-	o.Keys = b.Keys
+	o.LastWrite = offset - b.Unchanged
 	return w.put(ctx, o, header{Initial: b.Initial, EndDB: b.DB}, rdb)
 }
 
@@ -72,10 +67,15 @@ func (w *Writer) PutBase(ctx context.Context, b Base, rdb io.Reader) (Object, er
 func (w *Writer) PutSegment(ctx context.Context, s Segment, data io.Reader) (Object, error) {
 	o := Object{Kind: KindSegment, Shard: s.Shard, ID: s.ID, Start: s.Start, End: s.End, From: s.From, To: s.To}
 	o.CatchUp = s.CatchUp
+	o.LastWrite = s.End - s.Unchanged
 	if o.To.UnixNano() < o.From.UnixNano() { // the clock was set back
 		o.To = o.From
 	}
-	h := header{DB: s.DB, EndDB: s.EndDB, Keys: s.Keys, SlotsTime: w.slotsTime.Load()}
+	h := header{DB: s.DB, EndDB: s.EndDB}
+	for _, c := range s.Claims {
+		origin := s.From.UnixNano()
+		h.Claims = append(h.Claims, storedClaim{c, [2]int64{c.From.UnixNano() - origin, c.To.UnixNano() - origin}})
+	}
 	previous := Mark{s.Start, s.From}
 	for _, m := range s.Marks {
 		if m.Offset < previous.Offset || m.Offset > s.End {
@@ -98,55 +98,91 @@ func (w *Writer) PutFork(ctx context.Context, f Fork) (Object, error) {
 	o := Object{Kind: KindFork, Shard: f.Shard, ID: f.ID, Start: offset, End: offset, From: f.Time, To: f.Time}
 	o.End = max(offset, f.Equal)
 	o.Parent = f.Parent.ID
+	o.LastWrite = offset - f.Unchanged
 	return w.put(ctx, o, header{}, nil)
 }
 
-// PutSlotMap stores the slot map of a cluster. It is needed at the start and after each change.
-func (w *Writer) PutSlotMap(ctx context.Context, m SlotMap) (Object, error) {
-	o := Object{Kind: KindSlots, Shard: "all", ID: "-", From: m.Since, To: m.Time}
-	if m.Since.IsZero() || m.Since.UnixNano() > m.Time.UnixNano() {
-		o.From = m.Time
-	}
-	o, err := w.put(ctx, o, header{Slots: &m}, nil)
-	if err == nil {
-		w.slotsTime.Store(m.Time.UnixNano())
-	}
-	return o, err
+// PutEnd stores an end.
+func (w *Writer) PutEnd(ctx context.Context, e End) (Object, error) {
+	offset := e.Position.Offset
+	o := Object{Kind: KindEnd, Shard: e.Shard, ID: e.Position.ID, Start: offset, End: offset, From: e.Time, To: e.Time}
+	o.Next = e.Next
+	return w.put(ctx, o, header{}, nil)
 }
 
 func (w *Writer) put(ctx context.Context, o Object, h header, content io.Reader) (Object, error) {
-	o.Source = w.source
+	e := w.encryption.Load()
+	o.KeyID = e.keyID
 	o.Writer = w.id
 	h.Name = o.Name()
-	h.Encrypted = content != nil && len(w.recipients) > 0
 	o, ok := ParseName(h.Name)
 	if !ok {
 		return o, fmt.Errorf("%q is not a valid name for an object", h.Name)
 	}
+	var payload func(io.Writer) error
+	if content != nil {
+		payload = func(out io.Writer) error { return compress(out, o, content) }
+	}
 	var err error
-	o.Size, err = putStream(ctx, w.store, h.Name, func(out io.Writer) error {
+	o.Size, err = w.putFrame(ctx, h, e, payload)
+	return o, err
+}
+
+// Encrypt rewrites a segment that was stored before w had recipients. It leaves any other object alone. The segment
+// must not be a merged one.
+func (w *Writer) Encrypt(ctx context.Context, o Object) error {
+	e := w.encryption.Load()
+	if len(e.recipients) == 0 || o.Kind != KindSegment || o.Start == o.End {
+		return nil
+	}
+	body, err := w.store.Get(ctx, o.Name())
+	if err != nil {
+		return err
+	}
+	defer body.Close()
+	frames := newFrameReader(o, body)
+	if err := frames.next(); err != nil || frames.header.Encrypted {
+		return err
+	}
+	_, err = w.putFrame(ctx, frames.header, e, func(out io.Writer) error {
+		_, err := io.Copy(out, frames)
+		return err
+	})
+	return err
+}
+
+// putFrame stores an object of one frame, and returns its size. payload writes the compressed content, or is nil.
+func (w *Writer) putFrame(ctx context.Context, h header, e *encryption, payload func(io.Writer) error) (int64, error) {
+	h.Encrypted = payload != nil && len(e.recipients) > 0
+	return putStream(ctx, w.store, h.Name, func(out io.Writer) error {
 		blocks, err := beginFrame(out, h)
-		if err == nil && content != nil {
-			err = w.encode(blocks, o, content)
+		if err == nil && payload != nil {
+			err = e.write(blocks, payload)
 		}
 		if err != nil {
 			return err
 		}
 		return blocks.block(nil)
 	})
-	return o, err
 }
 
-// encode compresses and encrypts the content of o.
-func (w *Writer) encode(out io.Writer, o Object, content io.Reader) error {
-	finish := func() error { return nil }
-	if len(w.recipients) > 0 {
-		encrypter, err := age.Encrypt(out, w.recipients...)
-		if err != nil {
-			return err
-		}
-		out, finish = encrypter, encrypter.Close
+// write passes on what payload writes, encrypted if there are recipients.
+func (e *encryption) write(out io.Writer, payload func(io.Writer) error) error {
+	if len(e.recipients) == 0 {
+		return payload(out)
 	}
+	encrypter, err := age.Encrypt(out, e.recipients...)
+	if err != nil {
+		return err
+	}
+	if err := payload(encrypter); err != nil {
+		return err
+	}
+	return encrypter.Close()
+}
+
+// compress writes the compressed content of o.
+func compress(out io.Writer, o Object, content io.Reader) error {
 	encoder := encoders.Get().(*zstd.Encoder)
 	defer encoders.Put(encoder)
 	encoder.Reset(out)
@@ -157,10 +193,7 @@ func (w *Writer) encode(out io.Writer, o Object, content io.Reader) error {
 	if o.Kind == KindSegment && n != o.End-o.Start {
 		return fmt.Errorf("segment %s has %d bytes", o.Name(), n)
 	}
-	if err := encoder.Close(); err != nil {
-		return err
-	}
-	return finish()
+	return encoder.Close()
 }
 
 // putStream stores what produce writes, unless it fails, and returns the size.

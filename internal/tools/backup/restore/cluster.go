@@ -2,378 +2,275 @@ package restore
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"maps"
+	"iter"
 	"slices"
 	"time"
 
 	"vermilion/internal/base/crc"
+	"vermilion/internal/layout"
 	"vermilion/internal/tools/backup/repository"
 )
 
 // The shards of a cluster are not cut at the same instant, but a transaction stays within one slot. A restore is
-// therefore right if each slot is:
+// therefore right if each slot is taken from a position at which a shard had all of its keys. The claims in the logs
+// name such positions. In the order of preference, a slot is taken:
 //
-//   - A slot is taken from its owner. Another shard may have a partial or an outdated copy.
-//   - If the owner's log ends before it is known to have had the slot, the slot is taken from the previous owner, as of
-//     the last time at which that one is known to have had it. The result has a warning.
-//   - A slot that is being migrated key by key is taken from all shards, at positions between which no key is on its
-//     way; see cutBetweenMoves.
+//  1. At the cut, if the claims before and after the cut both have it.
+//  2. If only the claim before the cut has it: before the first deletion that follows. A slot leaves a shard only
+//     through deletions, whichever way it is migrated.
+//  3. At the last claim of any shard that has it, or from both ends of a repository.Import; see migration.go.
+//
+// Times only say which of several true states is the most recent.
 
-// maxSkew is how much later than another shard's stream a shard's stream is assumed to arrive, at most.
-const maxSkew = 2 * time.Second
+// maxSkew is how much earlier than the others a shard's log may end without a warning.
+const maxSkew = 3 * time.Second
 
-// plan sets j.parts and the time of the result.
-func (j *job) plan() error {
-	target := repository.Target{Time: j.Time, Timeline: j.Timeline}
-	plans, err := j.planPositions(&target)
-	if err != nil {
-		return err
-	}
-	j.result.Time = target.Time.UTC()
-	if plans[repository.Single] == nil {
-		m, err := j.catalog.SlotMapAt(j.ctx, target)
-		e, ok := errors.AsType[*repository.UnavailableError](err)
-		if ok && e.Cause == nil && !target.Time.IsZero() { // during a resharding, one change follows the other
-			_, e.Before, _ = j.nearestMap(repository.Target{Time: e.Before, Timeline: target.Timeline}, false)
-			_, e.After, _ = j.nearestMap(repository.Target{Time: e.After, Timeline: target.Timeline}, true)
-		}
-		if err != nil {
+// A shard is a cut, with a cursor that moves back through the claims of its log.
+type shard struct {
+	repository.Cut
+	isChosen bool // the user has named its position or its timeline
+
+	claim *repository.Claim // the current one; nil before the first and after the oldest
+	after *repository.Claim // the first one after the cut, or nil
+	pull  func() (repository.Claim, error, bool)
+}
+
+func (sh *shard) at(offset int64) repository.Position {
+	return repository.Position{ID: sh.Position.ID, Offset: offset}
+}
+
+// seek moves to the last claim before the cut. Several claims can have its offset, and the time when tells them apart.
+func (sh *shard) seek(when time.Time) error {
+	for cut := sh.Position.Offset; ; sh.after = sh.claim {
+		if err := sh.stepBack(); err != nil {
 			return err
 		}
-		if m != nil {
-			if 0 < len(j.Before) && len(j.Before) < len(m.Shards) {
-				j.warn("only %d of %d shards have a position: the others are restored to %s, and may already have "+
-					"executed a command that was sent to all", len(j.Before), len(m.Shards), formatTime(target.Time))
-			}
-			return j.planCluster(m, target, plans)
+		switch c := sh.claim; {
+		case c == nil && sh.after != nil && sh.after.Start == cut:
+			sh.claim = sh.after
+			return nil
+		case c == nil, c.Start < cut, c.Start == cut && (when.IsZero() || !c.From.After(when)):
+			return nil
 		}
 	}
-	p, err := j.planShard(repository.Single, target, plans)
-	if err == nil {
-		j.result.Time = p.Time.UTC()
-		j.parts = []*part{{plan: p}}
+}
+
+// stepBack moves to the previous claim, which is never dated after the current one, even if the clock was set back.
+func (sh *shard) stepBack() error {
+	claim, err, ok := sh.pull()
+	if sh.claim != nil && claim.To.After(sh.claim.To) {
+		claim.To = sh.claim.To
+	}
+	sh.claim = &claim
+	if !ok {
+		sh.claim = nil
 	}
 	return err
 }
 
-// planPositions returns the plans for j.Before by shard, and sets the target to just before the first of the commands.
-func (j *job) planPositions(target *repository.Target) (map[string]*repository.Plan, error) {
-	plans := map[string]*repository.Plan{}
-	for _, position := range j.Before {
-		p, err := j.catalog.Plan(j.ctx, repository.Target{Position: position})
-		if err != nil {
-			return nil, err
-		}
-		if plans[p.Shard] != nil {
-			return nil, fmt.Errorf("%s and %s are positions of the same shard", plans[p.Shard].Position, position)
-		}
-		plans[p.Shard] = p
-		position.Offset++
-		// The state lasted until the next command, if one is stored.
-		next, err := j.catalog.Plan(j.ctx, repository.Target{Position: position})
-		if err == nil && next.Time.After(p.Time) {
-			p.Time = next.Time.Add(-1)
-		}
-		if target.Time.IsZero() || p.Time.Before(target.Time) {
-			target.Time = p.Time
-		}
-		target.Timeline = position.ID
-	}
-	return plans, nil
-}
-
-// planShard returns the plan for a shard, which it adds to plans if it is not there yet.
-func (j *job) planShard(
-	shard string, target repository.Target, plans map[string]*repository.Plan,
-) (*repository.Plan, error) {
-	if plans[shard] != nil {
-		return plans[shard], nil
-	}
-	target.Shard = shard
-	if shard != repository.Single {
-		target.Timeline = "" // it belongs to one shard, and has only served to choose the cluster
-	}
-	p, err := j.catalog.Plan(j.ctx, target)
-	if err != nil {
-		return nil, err
-	}
-	if p.Inexact {
-		j.warn("the backup of shard %s was behind at that time: its writes after %s may be missing", shard,
-			formatTime(p.Time))
-	}
-	plans[shard] = p
-	return p, nil
-}
-
-func (j *job) warn(format string, args ...any) {
-	j.result.Warnings = append(j.result.Warnings, fmt.Sprintf(format, args...))
-}
-
-// formatTime returns t in the form that --time accepts, without rounding it.
-func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
-
-// owners returns the shard of each slot, or "" if it has none.
-func owners(m *repository.SlotMap) []string {
-	all := make([]string, crc.Slots)
-	for shard, ranges := range m.Shards {
-		for _, r := range ranges {
-			for slot := max(r[0], 0); slot <= min(r[1], crc.Slots-1); slot++ {
-				all[slot] = shard
-			}
-		}
-	}
-	return all
-}
-
-func (j *job) planCluster(m *repository.SlotMap, target repository.Target, plans map[string]*repository.Plan) error {
-	var slots []int
-	for slot, owner := range owners(m) {
-		if owner != "" {
-			slots = append(slots, slot)
-		}
-	}
-	if len(slots) == 0 {
-		return errors.New("the cluster had no slots at that time")
-	}
-	if len(slots) < crc.Slots {
-		j.warn("%d slots had no owner at that time, and are not restored", crc.Slots-len(slots))
-	}
-	if err := j.addSlots(slots, m, target, plans); err != nil || !target.Time.IsZero() {
-		return err
-	}
-	byTime := func(a, b *repository.Plan) int { return a.Time.Compare(b.Time) }
-	sorted := slices.SortedFunc(maps.Values(plans), byTime)
-	j.result.Time = sorted[len(sorted)-1].Time.UTC()
-	for _, p := range sorted {
-		if j.result.Time.Sub(p.Time) > maxSkew {
-			j.warn("the backup of shard %s ends earlier, at %s", p.Shard, formatTime(p.Time))
-		}
-	}
-	return nil
-}
-
-// addSlots adds the parts that restore some slots to the target. m is the newest map that may apply.
-func (j *job) addSlots(
-	slots []int, m *repository.SlotMap, target repository.Target, plans map[string]*repository.Plan,
-) error {
-	previous, held, previousErr := j.mapBefore(m, target) // rarely needed
-	owner, previousOwner := owners(m), owners(previous)
-	newShards := j.newShards(m)
-	var moving, behind, earlier []int
-	for _, slot := range slots {
-		isMoving := slices.Contains(m.Moving, slot)
-		if previous != m && (newShards[owner[slot]] || (isMoving && len(newShards) > 0)) {
-			earlier = append(earlier, slot)
-			continue
-		}
-		p, err := j.planShard(owner[slot], target, plans)
-		if err != nil {
+// chooseSlots sets the parts for a cluster. The first fixed cuts are at positions that the user has given.
+func (s *selection) chooseSlots(cuts []repository.Cut, fixed int) error {
+	var all, usable []*shard
+	for i, cut := range cuts {
+		pull, stop := iter.Pull2(s.catalog.Claims(s.ctx, cut.Position))
+		defer stop()
+		sh := &shard{Cut: cut, pull: pull, isChosen: i < fixed || slices.Contains(s.Timelines, cut.Position.ID)}
+		if err := sh.seek(s.time); err != nil {
 			return err
 		}
-		if p.Time.Before(m.Time) && previousErr != nil {
-			return previousErr
+		all = append(all, sh)
+		if cut.Err == nil && sh.claim != nil {
+			usable = append(usable, sh)
 		}
-		isBehind := p.Time.Before(m.Time) && previous != m && previousOwner[slot] != ""
+	}
+	pending := s.wantedSlots()
+	won, err := s.owners(usable, pending)
+	if err != nil {
+		return err
+	}
+	s.noteTimes(usable, won, fixed)
+	for i, sh := range usable {
+		if err := s.takeAtCut(sh, won[i], &pending); err != nil {
+			return err
+		}
+	}
+	s.dropUnassigned(all, &pending)
+	return s.lookBack(all, pending)
+}
+
+// wantedSlots returns the slots in which a key can match the patterns.
+func (s *selection) wantedSlots() (wanted layout.SlotSet) {
+	for _, pattern := range s.Match {
+		slot := crc.PatternSlot([]byte(pattern))
+		if slot < 0 {
+			wanted = layout.SlotSet{}
+			break
+		}
+		wanted.Add(slot)
+	}
+	if wanted.Len() == 0 {
+		return repository.SlotRanges{{0, layout.Slots - 1}}.Set()
+	}
+	return wanted
+}
+
+// owners returns which of the wanted slots go to each shard. Two shards claim a slot if the log of its former owner is
+// behind. As in the cluster itself, the higher epoch then wins.
+func (s *selection) owners(shards []*shard, wanted layout.SlotSet) ([]layout.SlotSet, error) {
+	slices.SortStableFunc(shards, func(a, b *shard) int {
 		switch {
-		case isBehind && previousOwner[slot] != owner[slot]:
-			earlier = append(earlier, slot)
-		case isMoving:
-			moving = append(moving, slot)
-		case isBehind:
-			behind = append(behind, slot)
-		default:
-			j.take(p, slot)
+		case a.isChosen == b.isChosen:
+			return cmp.Compare(b.claim.Epoch, a.claim.Epoch)
+		case a.isChosen:
+			return -1
+		}
+		return 1
+	})
+	won := make([]layout.SlotSet, len(shards))
+	var rivals []string
+	for i, loser := range shards {
+		won[i] = loser.claim.Slots.Set()
+		won[i].Intersect(&wanted)
+		for j, winner := range shards[:i] {
+			if won[i].Overlaps(&won[j]) && !loser.yields(winner, &won[j]) {
+				rivals = append(rivals, winner.Position.ID, loser.Position.ID)
+			}
+			won[i].RemoveAll(&won[j])
 		}
 	}
-	if n := len(slots) - len(earlier) - len(behind); n > 0 && !target.Time.Equal(j.result.Time) {
-		j.warn("%d slots were changing their owner, and are restored to %s", n, formatTime(target.Time))
+	if rivals != nil {
+		return nil, s.catalog.Ambiguous(rivals)
 	}
-	var err error
-	if len(moving) > 0 {
-		err = j.addMoving(moving, m, target, plans)
-	}
-	if len(behind) > 0 && err == nil {
-		err = j.addSlots(behind, previous, target, plans)
-	}
-	if len(earlier) > 0 && err == nil {
-		target.Time = held
-		err = j.addSlots(earlier, previous, target, map[string]*repository.Plan{})
-	}
-	return err
+	return won, nil
 }
 
-// newShards returns the shards whose first base is not stored yet, if the latest state is to be restored.
-func (j *job) newShards(m *repository.SlotMap) map[string]bool {
-	if !j.result.Time.IsZero() {
+// yields reports whether there is evidence that sh has handed its share of the slots over to winner. Without any, it
+// may have failed with its keys, or belong to another cluster.
+func (sh *shard) yields(winner *shard, slots *layout.SlotSet) bool {
+	if sh.after != nil {
+		if kept := sh.after.Owned(); !kept.Overlaps(slots) {
+			return true
+		}
+	}
+	return (winner.isChosen && !sh.isChosen) || slices.Contains(winner.claim.Peers, sh.claim.Node)
+}
+
+// noteTimes sets the time of the latest state, and warns of shards that are not at the time that the user expects.
+func (s *selection) noteTimes(shards []*shard, won []layout.SlotSet, fixed int) {
+	var used []*shard
+	for i, sh := range shards {
+		if won[i].Len() > 0 {
+			used = append(used, sh)
+		}
+	}
+	if 0 < fixed && fixed < len(used) {
+		s.warn("only %d of %d shards have a position: the others are restored to %s, and may already have "+
+			"executed a command that was sent to all", fixed, len(used), formatTime(s.time))
+	}
+	if !s.time.IsZero() || len(shards) == 0 {
+		return
+	}
+	s.time = slices.MaxFunc(shards, func(a, b *shard) int { return a.Time.Compare(b.Time) }).Time
+	for _, sh := range used {
+		if s.time.Sub(sh.Time) > maxSkew {
+			s.warn("the backup of shard %s ends earlier, at %s", sh.Shard, formatTime(sh.Time))
+		}
+	}
+}
+
+// takeAtCut applies the first two rules to the slots that a shard has won, and removes those it takes from pending.
+func (s *selection) takeAtCut(sh *shard, slots layout.SlotSet, pending *layout.SlotSet) error {
+	var confirmed layout.SlotSet
+	switch {
+	case sh.claim.End >= sh.Position.Offset:
+		confirmed = slots
+	case sh.after != nil:
+		doubtful, err := s.roundTrips(sh)
+		if err != nil {
+			return err
+		}
+		confirmed = sh.after.Slots.Set()
+		confirmed.RemoveAll(&doubtful)
+		confirmed.Intersect(&slots)
+	}
+	if err := s.take(sh, sh.Position.Offset, confirmed); err != nil {
+		return err
+	}
+	pending.RemoveAll(&confirmed)
+	slots.RemoveAll(&confirmed)
+	if slots.Len() == 0 {
 		return nil
 	}
-	shards := map[string]bool{}
-	known := j.catalog.Shards()
-	for shard := range m.Shards {
-		if !slices.Contains(known, shard) {
-			shards[shard] = true
-		}
-	}
-	return shards
-}
-
-// mapBefore returns the map that preceded m, and the last time at which it is known to have held. If m is the first, it
-// returns m.
-func (j *job) mapBefore(m *repository.SlotMap, target repository.Target) (*repository.SlotMap, time.Time, error) {
-	target.Time = m.Time.Add(-1)
-	if m.Since.Before(m.Time) {
-		target.Time = m.Since
-	}
-	previous, held, err := j.nearestMap(target, false)
-	return cmp.Or(previous, m), held, err
-}
-
-// nearestMap returns the first time from the target's on, forwards or backwards, at which the owners of all slots are
-// known, and their map.
-func (j *job) nearestMap(target repository.Target, forwards bool) (*repository.SlotMap, time.Time, error) {
-	for !target.Time.IsZero() {
-		m, err := j.catalog.SlotMapAt(j.ctx, target)
-		e, ok := errors.AsType[*repository.UnavailableError](err)
-		switch {
-		case err == nil:
-			return m, target.Time, nil
-		case ok && forwards && e.After.After(target.Time):
-			target.Time = e.After
-		case ok && !forwards && e.Before.Before(target.Time) && e.Cause == nil:
-			target.Time = e.Before
-		default:
-			return nil, time.Time{}, err
-		}
-	}
-	return nil, time.Time{}, nil
-}
-
-// take adds a slot to the part for a plan.
-func (j *job) take(plan *repository.Plan, slot int) {
-	i := slices.IndexFunc(j.parts, func(p *part) bool { return p.plan == plan })
-	if i < 0 {
-		i = len(j.parts)
-		j.parts = append(j.parts, &part{plan: plan, slots: new(slotSet)})
-	}
-	j.parts[i].slots[slot] = true
-}
-
-// addMoving adds the parts for slots whose keys are divided between shards.
-func (j *job) addMoving(
-	slots []int, m *repository.SlotMap, target repository.Target, plans map[string]*repository.Plan,
-) error {
-	var all []*repository.Plan
-	for _, shard := range slices.Sorted(maps.Keys(m.Shards)) {
-		p, err := j.planShard(shard, target, plans)
-		if err != nil {
-			return fmt.Errorf("slot %d was being migrated, and its keys may be in shard %s: %w", slots[0], shard, err)
-		}
-		all = append(all, p)
-	}
-	for _, slot := range slots {
-		j.moving[slot] = true
-	}
-	owner := owners(m)
-	cuts, err := j.cutBetweenMoves(all, owner)
-	if err != nil {
+	offset, err := s.firstDeletion(sh, &slots)
+	if err != nil || !s.catalog.Restorable(sh.at(offset)) {
 		return err
 	}
-	for i, p := range all {
-		if cuts[i] != p.Position {
-			if p, err = j.catalog.Plan(j.ctx, repository.Target{Position: cuts[i]}); err != nil {
-				return err
-			}
-			j.warn("%d slots, from slot %d on, were being migrated: their keys in shard %s are restored to %s",
-				len(slots), slots[0], p.Shard, formatTime(p.Time))
-		}
-		for _, slot := range slots {
-			j.take(p, slot)
-		}
-		// A failed MIGRATE can leave a key in both shards. The owner's is valid, and the encoder keeps the first.
-		if slices.ContainsFunc(slots, func(slot int) bool { return owner[slot] == all[i].Shard }) {
-			at := slices.IndexFunc(j.parts, func(other *part) bool { return other.plan == p })
-			j.parts[0], j.parts[at] = j.parts[at], j.parts[0]
-		}
+	pending.RemoveAll(&slots)
+	return s.take(sh, offset, slots)
+}
+
+// take restores slots from a shard at an offset. Each position costs a replay, so it looks for a part that has it.
+func (s *selection) take(sh *shard, offset int64, slots layout.SlotSet) error {
+	if slots.Len() == 0 {
+		return nil
 	}
+	if i := slices.IndexFunc(s.parts, func(p *part) bool { return p.plan.Position == sh.at(offset) }); i >= 0 {
+		s.parts[i].slots.AddAll(&slots)
+		return nil
+	}
+	return s.addPart(sh, offset, slots)
+}
+
+func (s *selection) addPart(sh *shard, offset int64, slots layout.SlotSet) (err error) {
+	plan := sh.Plan
+	if offset != sh.Position.Offset {
+		if plan, err = s.catalog.Plan(s.ctx, sh.at(offset)); err != nil {
+			return err
+		}
+		s.warn("%s may have been changing their owner, and lack the writes of shard %s from position %s on, which "+
+			"arrived after %s", describe(slots), sh.Shard, plan.Position, formatTime(plan.Time))
+	}
+	s.parts = append(s.parts, &part{plan: plan, slots: &slots})
 	return nil
 }
 
-// A move may be one half of a MIGRATE: RESTORE-ASKING in the log of the target, or DEL in that of the source.
-type move struct {
-	shard   int
-	offset  int64
-	arrives bool
-	recent  bool // its other half may be missing only because a log ends
+// dropUnassigned removes the slots from pending that, according to all shards, had no owner.
+func (s *selection) dropUnassigned(shards []*shard, pending *layout.SlotSet) {
+	unassigned, isKnown := *pending, false
+	for _, sh := range shards {
+		if sh.Err == nil && sh.claim != nil {
+			slots := sh.claim.Unassigned.Set()
+			unassigned.Intersect(&slots)
+			isKnown = true
+		} else if sh.claim != nil { // the cluster may have forgotten a shard that has failed
+			slots := sh.claim.Owned()
+			unassigned.RemoveAll(&slots)
+		}
+	}
+	if isKnown && unassigned.Len() > 0 {
+		s.warn("%s had no owner at that time, and are not restored", describe(unassigned))
+		pending.RemoveAll(&unassigned)
+	}
 }
 
-// cutBetweenMoves returns, for the plans of all shards, the latest positions at which each MIGRATE in j.moving is in
-// both logs or in neither. A key is otherwise lost or exists twice. A client's deletion at the very end of the logs
-// cannot be told from half a MIGRATE, and is left out too.
-func (j *job) cutBetweenMoves(plans []*repository.Plan, owner []string) ([]repository.Position, error) {
-	cuts := make([]repository.Position, len(plans))
-	logs := make([]repository.Range, len(plans))
-	ranges := j.catalog.Ranges()
-	for i, p := range plans {
-		cuts[i] = p.Position
-		logs[i] = repository.Range{ID: p.Position.ID, Start: p.Base.End, End: p.Position.Offset}
-		logs[i].From, logs[i].To = p.Time, p.Time
-		for _, r := range ranges {
-			if r.ID == p.Position.ID && r.Start <= p.Position.Offset && p.Position.Offset <= r.End {
-				logs[i].End, logs[i].To = r.End, r.To
-			}
-		}
-	}
-	first := slices.MinFunc(logs, func(a, b repository.Range) int { return a.From.Compare(b.From) }).From
-	end := slices.MinFunc(logs, func(a, b repository.Range) int { return a.To.Compare(b.To) }).To
-	moves := map[string][]move{}
-	for i, r := range logs {
-		filter := &Filter{Commands: []string{"restore-asking", "del", "unlink"}}
-		filter.Since, filter.Until = first.Add(-2*maxSkew), r.From.Add(2*maxSkew)
-		r = filter.narrow(j.catalog, r)
-		err := readLog(j.ctx, j.catalog, r, filter, &meter{bar: &j.bar}, func(e *Entry) error {
-			m := move{shard: i, offset: e.Transaction.Offset, arrives: is(e.Args[0], "restore-asking")}
-			keys := e.Args[1:]
-			if m.arrives {
-				keys = keys[:1]
-			}
-			for _, key := range keys {
-				if slot := crc.Slot(key); j.moving[slot] {
-					m.recent = end.Sub(e.Time) < maxSkew && (m.arrives || owner[slot] == plans[i].Shard)
-					name := fmt.Sprint(e.DB, " ", string(key))
-					moves[name] = append(moves[name], m)
-				}
-			}
-			return nil
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	retreat(cuts, moves)
-	return cuts, nil
+// A missingSlotsError says which slots cannot be restored.
+type missingSlotsError struct {
+	slots layout.SlotSet
+	cause error
 }
 
-// retreat moves cuts back until no half of a MIGRATE is before them without the other.
-func retreat(cuts []repository.Position, moves map[string][]move) {
-	included := func(m move) bool { return m.offset < cuts[m.shard].Offset }
-	for changed := true; changed; {
-		changed = false
-		for _, ofKey := range moves {
-			for _, m := range ofKey {
-				isHalf, isWhole := m.recent, false
-				for _, other := range ofKey {
-					if other.shard != m.shard && other.arrives != m.arrives {
-						isHalf = true
-						isWhole = isWhole || included(other)
-					}
-				}
-				if included(m) && isHalf && !isWhole {
-					cuts[m.shard].Offset = m.offset
-					changed = true
-				}
-			}
-		}
+func (e *missingSlotsError) Error() string {
+	return fmt.Sprintf("%s cannot be restored: %v", describe(e.slots), e.cause)
+}
+
+func (e *missingSlotsError) Unwrap() error { return e.cause }
+
+// describe names a set of slots for the user.
+func describe(slots layout.SlotSet) string {
+	const maxRanges = 4
+	if ranges := slots.Ranges(); len(ranges) > maxRanges {
+		return fmt.Sprintf("%d slots, among them %v,", slots.Len(), ranges[:maxRanges])
 	}
+	return fmt.Sprintf("the slots %v", slots.Ranges())
 }

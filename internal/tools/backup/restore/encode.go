@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/base/glob"
 	"vermilion/internal/base/version"
+	"vermilion/internal/layout"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/tools/migrate"
 )
@@ -29,7 +29,7 @@ type encoder struct {
 	db            int   // the database selected in out
 	snapshots     int   // the number of snapshots that were added
 	libraries     map[string]bool
-	moved         map[string]bool // the databases and names of the keys so far in job.moving
+	moved         map[string]bool // the databases and names of the keys so far in job.divided
 	decoder       rdb.Decoder
 }
 
@@ -51,13 +51,13 @@ func newEncoder(j *job, out io.Writer) *encoder {
 	return e
 }
 
-// add adds the keys of a snapshot that are in the given slots, or all keys if slots is nil.
-func (e *encoder) add(snapshot io.Reader, slots *slotSet) error {
+// add adds the keys of a snapshot that belong to a part.
+func (e *encoder) add(snapshot io.Reader, p *part) error {
 	e.snapshots++
 	// All shards have the same index definitions. They cover database 0.
 	db, ok := e.database(0)
-	withIndexes := e.snapshots == 1 && e.Match == "" && ok && db == 0
-	whole := slots == nil && e.Match == "" && e.DBs == nil
+	withIndexes := e.snapshots == 1 && e.Match == nil && ok && db == 0
+	whole := p.slots == nil && e.Match == nil && e.DBs == nil
 	in := rdb.NewReader(snapshot, rdb.ReadOptions{MaxBuffered: math.MaxInt})
 	for keys := int64(0); e.out.Err() == nil; {
 		r, err := in.Next()
@@ -66,13 +66,14 @@ func (e *encoder) add(snapshot io.Reader, slots *slotSet) error {
 		}
 		switch r.Kind {
 		case rdb.RecordEnd:
+			p.size = in.Offset()
 			return nil
 		case rdb.RecordAux:
 			if name := string(r.Name); (name == rdb.AuxIndex && withIndexes) || (name == rdb.AuxIndexData && whole) {
 				e.out.Aux(name, string(r.Aux))
 			}
 		case rdb.RecordFunction:
-			if name := migrate.LibraryName(string(r.Aux)); e.Match == "" && !e.libraries[name] {
+			if name := migrate.LibraryName(string(r.Aux)); e.Match == nil && !e.libraries[name] {
 				e.libraries[name] = true
 				e.out.Function(r.Aux)
 			}
@@ -86,7 +87,7 @@ func (e *encoder) add(snapshot io.Reader, slots *slotSet) error {
 			if keys%1024 == 0 {
 				e.bar.Set(keys)
 			}
-			if slots == nil || e.takes(r, slots) {
+			if p.slots == nil || e.takes(r, p.slots) {
 				if err := e.addKey(r); err != nil {
 					return err
 				}
@@ -97,10 +98,10 @@ func (e *encoder) add(snapshot io.Reader, slots *slotSet) error {
 }
 
 // takes reports whether a key is in the given slots, and has not come from another shard.
-func (e *encoder) takes(r *rdb.Record, slots *slotSet) bool {
+func (e *encoder) takes(r *rdb.Record, slots *layout.SlotSet) bool {
 	slot := crc.Slot(r.Name)
-	if !slots[slot] || !e.moving[slot] {
-		return slots[slot]
+	if !slots.Has(slot) || !e.divided.Has(slot) {
+		return slots.Has(slot)
 	}
 	name := fmt.Sprint(r.DB, " ", string(r.Name))
 	repeated := e.moved[name]
@@ -126,7 +127,7 @@ func (e *encoder) shifted(deadline int64) int64 {
 
 func (e *encoder) addKey(r *rdb.Record) error {
 	db, ok := e.database(int(r.DB))
-	if !ok || (e.Match != "" && !glob.Match([]byte(e.Match), r.Name, false)) {
+	if !ok || (e.Match != nil && !matchesAny(e.Match, r.Name)) {
 		return nil
 	}
 	key := rdb.NewKey(r.Name, r.Type)

@@ -18,8 +18,9 @@ import (
 // A Filter selects recorded commands. The zero value selects all but those that only structure the stream.
 type Filter struct {
 	Commands     []string // names, in any case
-	Key          string   // glob pattern; commands that affect whole databases or slots always match
+	Keys         []string // glob patterns; commands that affect whole databases or slots always match
 	Since, Until time.Time
+	Renames      repository.Renames
 
 	refs []cmdtable.KeyRef
 }
@@ -45,13 +46,15 @@ func (f *Filter) matches(args [][]byte) bool {
 	if len(f.Commands) == 0 && isAny(args[0], "ping", "replconf", "select", "multi", "exec") {
 		return false
 	}
-	if f.Key == "" || isAny(args[0], "flushall", "flushdb", "swapdb", "trimslots", "sflush") {
+	if f.Keys == nil || isAny(args[0], "flushall", "flushdb", "swapdb", "trimslots", "sflush") {
 		return true
 	}
 	f.refs = keysOf(args, f.refs[:0])
-	return slices.ContainsFunc(f.refs, func(ref cmdtable.KeyRef) bool {
-		return glob.Match([]byte(f.Key), args[ref.Pos], false)
-	})
+	return slices.ContainsFunc(f.refs, func(ref cmdtable.KeyRef) bool { return matchesAny(f.Keys, args[ref.Pos]) })
+}
+
+func matchesAny(patterns []string, key []byte) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return glob.Match([]byte(pattern), key, false) })
 }
 
 // Overlaps reports whether a period has a time between f.Since and f.Until.
@@ -117,6 +120,7 @@ func readLog(
 		} else if err != nil {
 			return fmt.Errorf("reading the log at position %s: %w", e.Position, err)
 		}
+		e.Args[0] = f.Renames.Original(e.Args[0])
 		if !inMulti {
 			e.Transaction = e.Position
 		}

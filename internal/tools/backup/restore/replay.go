@@ -7,11 +7,9 @@ import (
 
 	"vermilion/internal/base/crc"
 	"vermilion/internal/cmdtable"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 )
-
-// slotSet tells for each hash slot whether it is in the set.
-type slotSet [crc.Slots]bool
 
 // replayer applies a shard's replication stream to a scratch server. It holds a transaction back until its EXEC, so the
 // stream may end anywhere.
@@ -28,7 +26,7 @@ type replayer struct {
 
 	// trimmed holds the slots whose keys have yet to be deleted, or is nil. Finding them takes a scan of all keys, so
 	// it is put off until one of the slots is used again.
-	trimmed *slotSet
+	trimmed *layout.SlotSet
 }
 
 func is(arg []byte, word string) bool {
@@ -87,8 +85,12 @@ func (r *replayer) apply(args [][]byte) error {
 // noteTrim adds slot ranges, given as pairs of numbers, to r.trimmed.
 func (r *replayer) noteTrim(bounds ...[]byte) error {
 	if r.trimmed == nil {
-		r.trimmed = new(slotSet)
+		r.trimmed = new(layout.SlotSet)
 	}
+	return addRanges(r.trimmed, bounds)
+}
+
+func addRanges(slots *layout.SlotSet, bounds [][]byte) error {
 	for ; len(bounds) >= 2; bounds = bounds[2:] {
 		first, errFirst := strconv.ParseUint(string(bounds[0]), 10, 16)
 		last, errLast := strconv.ParseUint(string(bounds[1]), 10, 16)
@@ -96,7 +98,7 @@ func (r *replayer) noteTrim(bounds ...[]byte) error {
 			return fmt.Errorf("the log deletes the invalid slot range %.20q to %.20q", bounds[0], bounds[1])
 		}
 		for slot := first; slot <= last; slot++ {
-			r.trimmed[slot] = true
+			slots.Add(int(slot))
 		}
 	}
 	return nil
@@ -105,7 +107,7 @@ func (r *replayer) noteTrim(bounds ...[]byte) error {
 func (r *replayer) usesTrimmedSlot(args [][]byte) bool {
 	r.refs = keysOf(args, r.refs[:0])
 	for _, ref := range r.refs {
-		if r.trimmed[crc.Slot(args[ref.Pos])] {
+		if r.trimmed.Has(crc.Slot(args[ref.Pos])) {
 			return true
 		}
 	}
@@ -146,7 +148,7 @@ func (r *replayer) trimDB(db int) error {
 			return err
 		}
 		for _, key := range v.Elems[1].Elems {
-			if r.trimmed[crc.Slot([]byte(key.Str))] {
+			if r.trimmed.Has(crc.Slot([]byte(key.Str))) {
 				r.out = resp.AppendCommand(r.out, "DEL", key.Str)
 			}
 		}

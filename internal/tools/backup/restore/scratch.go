@@ -80,7 +80,8 @@ var causes = map[replication.Failure]error{
 type scratch struct {
 	parent   context.Context
 	ctx      context.Context // canceling it kills the server
-	cancel   context.CancelFunc
+	abort    context.CancelCauseFunc
+	budget   int64         // the memory that it may use, in bytes
 	dir      string        // holds only the socket
 	exited   chan struct{} // closed when the process has ended; the next two fields are valid from then on
 	exit     error
@@ -109,7 +110,9 @@ func findServer() (string, error) {
 }
 
 // startScratch starts a scratch server and waits until it asks for a snapshot. The caller must call close.
-func startScratch(ctx context.Context, program string, databases int, args []string) (s *scratch, err error) {
+func startScratch(
+	ctx context.Context, program string, databases int, budget int64, args []string,
+) (s *scratch, err error) {
 	if program == "" {
 		if program, err = findServer(); err != nil {
 			return nil, err
@@ -121,11 +124,11 @@ func startScratch(ctx context.Context, program string, databases int, args []str
 		return nil, err
 	}
 	defer listener.Close()
-	s = &scratch{parent: ctx, exited: make(chan struct{})}
+	s = &scratch{parent: ctx, budget: budget, exited: make(chan struct{})}
 	if s.dir, err = os.MkdirTemp("", "redis-backup-"); err != nil {
 		return nil, err
 	}
-	s.ctx, s.cancel = context.WithCancel(ctx)
+	s.ctx, s.abort = context.WithCancelCause(ctx)
 	context.AfterFunc(s.ctx, func() { listener.Close() })
 	password := rand.Text()
 	cmd := exec.CommandContext(s.ctx, program, "-", "--dir", s.dir)
@@ -146,6 +149,8 @@ func startScratch(ctx context.Context, program string, databases int, args []str
 	return s, nil
 }
 
+func (s *scratch) cancel() { s.abort(nil) }
+
 func (s *scratch) socket() string { return filepath.Join(s.dir, "socket") }
 
 // supervise runs the server and collects its warnings. They are only quoted to the user, and decide nothing.
@@ -163,6 +168,7 @@ func (s *scratch) supervise(cmd *exec.Cmd) {
 		s.exit = err
 		return
 	}
+	go s.watchMemory(cmd.Process.Pid, s.budget)
 	for in := bufio.NewReader(log); err == nil; {
 		var line string
 		line, err = in.ReadString('\n')
@@ -202,6 +208,8 @@ func (s *scratch) explain(err error) error {
 	switch {
 	case s.parent.Err() != nil:
 		return context.Cause(s.parent)
+	case errors.Is(context.Cause(s.ctx), errMemory):
+		return context.Cause(s.ctx)
 	case len(s.warnings) > 0 && errors.Is(err, net.ErrClosed): // this program has closed it, after the server's exit
 		return fmt.Errorf("the temporary server reports: %s", strings.Join(s.warnings, "; "))
 	case len(s.warnings) > 0:
@@ -348,14 +356,25 @@ func (s *scratch) databases() (map[int]int64, error) {
 	return sizes, err
 }
 
+// dataMemory returns the bytes of memory that the server uses, apart from the buffers of its connections.
+func (s *scratch) dataMemory() (int64, error) {
+	info, err := s.client.Info("memory")
+	return info.Int("used_memory") - info.Int("mem_clients_normal") - info.Int("mem_total_replication_buffers"), err
+}
+
 // snapshot calls read with an RDB file of the server's data in the given format version.
-func (s *scratch) snapshot(version int, read func(io.Reader) error) error {
+func (s *scratch) snapshot(version int, compress bool, read func(io.Reader) error) error {
 	c, err := new(topology.Endpoint).Dial(s.socket())
 	if err != nil {
 		return err
 	}
 	defer c.Close()
-	if _, err := c.Do("REPLCONF", "rdb-only", "1", "capa", "eof", "capa", "rdb-"+strconv.Itoa(version)); err != nil {
+	options := []string{"REPLCONF", "rdb-only", "1", "rdb-no-checksum", "1"}
+	options = append(options, "capa", "eof", "capa", "rdb-"+strconv.Itoa(version))
+	if !compress {
+		options = append(options, "rdb-no-compress", "1")
+	}
+	if _, err := c.Do(options...); err != nil {
 		return err
 	}
 	if _, err := c.Do("PSYNC", "?", "-1"); err != nil {

@@ -1,0 +1,178 @@
+package backup
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"time"
+
+	format "vermilion/internal/tools/backup/repository"
+	"vermilion/test/oracle"
+)
+
+// This file has the events of a campaign that tempt a backup to guess, and the checks that would catch it.
+
+// wantLatest expects a restore without a time or a position to give the state of a mark.
+func (v *viewer) wantLatest(r *repository, m mark, flags ...string) {
+	r.t.Helper()
+	check(r.t, v.restore(r, flags...))
+	if got, err := digestOf(r.t, v.Server, v.c); err != nil || got != m.digest {
+		r.t.Fatalf("the latest state is not that at %s: %v\n%+v", m.position, err, r.list())
+	}
+}
+
+// restoreLatest expects the source's present state, after a decision if recorded writes were lost.
+func (h *history) restoreLatest(present mark) {
+	undecided := h.repo.list().Undecided
+	if h.lost != "" && !slices.Contains(undecided, h.lost) {
+		h.t.Fatalf("writes of %s were lost, but the choices are %q", h.lost, undecided)
+	}
+	if h.lost == "" && undecided != nil && h.viewer.Name == "ours" { // the others do not always know their history
+		h.t.Fatalf("no write was lost, but the choices are %q\n%q", undecided, h.repo.objects())
+	}
+	for _, id := range undecided {
+		if id != present.id {
+			wantRefusalWith(h.t, h.viewer.restore(h.repo), id)
+			h.repo.must("retire", "--timeline", id)
+		}
+	}
+	h.lost = ""
+	h.viewer.wantLatest(h.repo, present)
+}
+
+// restoreOfferedTimes restores random times that list offers.
+func (h *history) restoreOfferedTimes() {
+	l := h.repo.list()
+	for _, r := range l.Ranges {
+		for range h.batch {
+			if at := r.From.Add(time.Duration(h.rng.Int64N(int64(r.To.Sub(r.From)) + 1))); l.offers(at) {
+				h.repo.must("restore", append(timeFlag(at), "--dry-run", "--allow-empty")...)
+			}
+		}
+	}
+}
+
+// forgetOptions runs the program without its retention, its recipient and its spool for a while.
+func (h *history) forgetOptions() {
+	p := h.programs[0]
+	p.stop()
+	config, known, options := h.repo.must("configure"), h.repo.objects(), p.options
+	p.options = nil
+	p.start("--spool", h.t.TempDir())
+	h.write()
+	h.awaitStored()
+	p.stop()
+	if got := h.repo.must("configure"); !bytes.Equal(got, config) {
+		h.t.Errorf("the configuration has changed from\n%sto\n%s", config, got)
+	}
+	for _, name := range h.repo.objectsWhere(func(o format.Object) bool { return o.LastWrite > o.Start }) {
+		data, err := os.ReadFile(filepath.Join(h.repo.dir, name))
+		check(h.t, err)
+		if h.repo.recipient != "" && !slices.Contains(known, name) && !bytes.Contains(data, []byte("age-encryption")) {
+			h.t.Errorf("%s is not encrypted", name)
+		}
+	}
+	p.options = options
+	p.start()
+}
+
+func (h *history) addSecondDataset() { h.repo.wantOtherDataset(h.viewer.Server) }
+
+// wantOtherDataset expects that the repository refuses a server, and the retention that comes with it.
+func (r *repository) wantOtherDataset(s *oracle.Server) {
+	r.t.Helper()
+	out, err := r.once("run", s.Addr, "--retain", "1s", "--spool", r.t.TempDir())
+	if err == nil || !bytes.Contains(out, []byte("holds another dataset")) {
+		r.t.Fatalf("got %v and %q, want a refusal", err, out)
+	}
+	if config := r.must("configure"); bytes.Contains(config, []byte("Retain: 1s")) {
+		r.t.Errorf("the refused run has changed the configuration:\n%s", config)
+	}
+}
+
+// once runs a subcommand that records a source, and must exit by itself.
+func (r *repository) once(subcommand, source string, flags ...string) ([]byte, error) {
+	cmd := oracle.ToolCommand(r.t, "redis-backup", append([]string{subcommand, source, r.writeTo}, flags...)...)
+	cmd.Env = append(os.Environ(), r.writeEnv...)
+	var out bytes.Buffer
+	cmd.Stdout, cmd.Stderr = &out, &out
+	check(r.t, cmd.Start())
+	defer time.AfterFunc(time.Minute, func() { cmd.Process.Kill() }).Stop()
+	err := cmd.Wait()
+	return out.Bytes(), err
+}
+
+// rollBack lets the source return empty or with older data. A group does neither.
+func (h *history) rollBack() {
+	p, ok := h.source.(*pair)
+	if !ok {
+		return
+	}
+	var args []string
+	if h.rng.IntN(2) == 0 {
+		p.awaitHealthy()
+		p.master().Client(h.t).AwaitAccepted(h.t, "in progress", "SAVE")
+		args = []string{"--dir", p.master().Dir}
+	}
+	h.write()
+	h.lost = h.awaitStored().id
+	p.restart(args...)
+	h.awaitStored()
+	h.write()
+}
+
+// correctClock makes it look as if the program's clock had been ahead or behind during a failover.
+func (h *history) correctClock() {
+	p := h.programs[0]
+	shift := []time.Duration{time.Hour, -time.Hour}[h.rng.IntN(2)]
+	p.stop()
+	h.repo.shiftTimes(func(time.Time) time.Duration { return shift })
+	p.start()
+	h.failOver()
+	h.restoreLatest(h.awaitStored())
+	p.stop()
+	h.restoreMarks()
+	h.restoreOfferedTimes()
+	h.repo.shiftTimes(func(t time.Time) time.Duration { // the other events rely on the times
+		if time.Since(t).Abs() > time.Hour/2 {
+			return -shift
+		}
+		return 0
+	})
+	p.start()
+}
+
+var nameInHeader = regexp.MustCompile(`v1/[\w/.-]+`)
+
+// shiftTimes rewrites all objects as a writer with another clock would have made them.
+func (r *repository) shiftTimes(shift func(time.Time) time.Duration) {
+	rename := func(name []byte) []byte {
+		o, _ := format.ParseName(string(name))
+		o.From, o.To = o.From.Add(shift(o.From)), o.To.Add(shift(o.From))
+		return []byte(o.Name())
+	}
+	table := crc32.MakeTable(crc32.Castagnoli)
+	for _, name := range r.objects() {
+		data, err := os.ReadFile(filepath.Join(r.dir, name))
+		check(r.t, err)
+		var sum uint32
+		for rest, startsFrame := data, true; len(rest) > 0; {
+			if startsFrame {
+				rest, sum = rest[len("RBAK"):], 0
+			}
+			block := rest[:4+binary.BigEndian.Uint32(rest)]
+			if startsFrame {
+				copy(block, nameInHeader.ReplaceAllFunc(block, rename))
+			}
+			sum = crc32.Update(sum, table, block)
+			binary.BigEndian.PutUint32(rest[len(block):], sum)
+			rest, startsFrame = rest[len(block)+4:], len(block) == 4
+		}
+		check(r.t, os.Remove(filepath.Join(r.dir, name)))
+		check(r.t, os.WriteFile(filepath.Join(r.dir, string(rename([]byte(name)))), data, 0o600))
+	}
+}

@@ -1,0 +1,239 @@
+package backup
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"os"
+	"regexp"
+	"strings"
+	"testing"
+
+	"vermilion/internal/base/crc"
+	format "vermilion/internal/tools/backup/repository"
+	"vermilion/test/oracle"
+)
+
+// README's command brings back the lost keys while a client increments some of them, and loses no increment.
+func TestUndoWhileClientWrites(t *testing.T) {
+	t.Parallel()
+	const keys, written, old = 20_000, 5_000, 1_000_000
+	readme, err := os.ReadFile("../../README.md")
+	check(t, err)
+	command := regexp.MustCompile(`redis-backup restore backups (.*)`).FindSubmatch(readme)[1]
+	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
+	r.follow(v.Addr)
+	r.awaitBase(1)
+	v.c.Must(t, "EVAL", fmt.Sprintf("for i = 0, %d do redis.call('SET', i, %d) end", keys-1, old), "0")
+	v.c.Must(t, "FLUSHALL")
+	want := counters{"0": 1}
+	r.record(v.Server, "INCR 0")
+	var entry struct{ Position string }
+	decode(t, r.must("log", "--command", "flushall", "--json"), &entry)
+	command = regexp.MustCompile(`[0-9a-f]{40}:\d+`).ReplaceAll(command, []byte(entry.Position))
+	command = regexp.MustCompile(`127\.0\.0\.1:\d+`).ReplaceAll(command, []byte(v.Addr))
+
+	done := make(chan error, 1)
+	go func() {
+		_, err := r.do("restore", strings.Fields(string(command))...)
+		done <- err
+	}()
+	for i := 0; len(done) == 0; i++ {
+		key := fmt.Sprint(i % written)
+		n, _ := v.c.Must(t, "INCR", key).Int()
+		if previous, ok := want[key]; n != previous+1 && (ok || n != old+1) {
+			t.Errorf("the counter %s goes from %d to %d", key, previous, n)
+		}
+		want[key] = n
+	}
+	check(t, <-done)
+	all := []string{"MGET"}
+	for i := range keys {
+		all = append(all, fmt.Sprint(i))
+	}
+	for i, value := range v.c.Must(t, all...).Elems {
+		if got, _ := value.Int(); got != cmp.Or(want[fmt.Sprint(i)], old) {
+			t.Fatalf("the counter %d is %s; its last increment gave %d", i, value, want[fmt.Sprint(i)])
+		}
+	}
+}
+
+func TestConflictsAndDryRun(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	commands := []string{"SET lost 1", "FT.CREATE index SCHEMA old TAG"}
+	for i := range 30 {
+		commands = append(commands, fmt.Sprint("SET ", i, " 1"))
+		v.c.Must(t, "SET", fmt.Sprint(i), "2")
+	}
+	v.c.Must(t, "FT.CREATE", "index", "SCHEMA", "new", "TAG")
+	s.log(format.Single, 1, commands...)
+	for _, policy := range []string{"fail", "keep", "replace"} {
+		out, err := s.do("restore", "--target", v.Addr, "--on-conflict", policy, "--dry-run", "--conflicts", "-")
+		if bytes.Count(out, []byte("\n")) != 31 || (err != nil) != (policy == "fail") {
+			t.Errorf("%s: got %v and the conflicts\n%s", policy, err, out)
+		}
+	}
+	v.want(t, "DBSIZE", ":30")
+	if r := s.into(v, "--on-conflict", "keep"); r.Keys != 31 || r.Conflicts != 30 {
+		t.Errorf("got %+v", r)
+	}
+	v.want(t, "MGET lost 7", `*[$"1" $"2"]`)
+	v.c.Must(t, "FT.SEARCH", "index", "@new:{x}")
+}
+
+// A restore fails in the middle of a large value. The next one must not keep the first half.
+func TestInterruptedRestore(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	half := "RPUSH list" + strings.Repeat(" "+strings.Repeat("x", 1000), 3000)
+	s.log(format.Single, 1, half, "RPUSH list middle", half)
+	admin := v.Client(t)
+	forbid := func() { pipeline(admin, strings.Fields("ACL SETUSER default -@write")) }
+	_, err := s.do("restore", "--target", interceptingRelay(t, v.Addr, "middle", forbid))
+	wantRefusalWith(t, err, "only a part")
+	v.want(t, "EXISTS list", ":0")
+	v.c.Must(t, "ACL", "SETUSER", "default", "+@all")
+	s.into(v, "--on-conflict", "keep")
+	v.want(t, "LLEN list", ":6001")
+	v.want(t, "DBSIZE", ":1")
+}
+
+func TestSkippedCommands(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	var positions []string
+	for i, commands := range []string{"INCR a", "FLUSHALL", "MULTI,DEL a,INCR b,EXEC", "INCR a,MODULE.WRITE k"} {
+		positions = append(positions, position{idOf(format.Single), s.tips[format.Single].Offset}.String())
+		s.log(format.Single, i+1, strings.Split(commands, ",")...)
+	}
+	end := format.Position{ID: idOf(format.Single), Offset: s.tips[format.Single].Offset}
+	_, err := s.writer.PutBase(t.Context(), format.Base{Shard: format.Single, Position: end, Time: s.at(5)},
+		bytes.NewReader(s.must("restore", "--skip-command", "module.write", "--output", "-")))
+	check(t, err)
+	check(t, v.restore(s.repository, "--skip-command", "module.write", "--skip", positions[1]+","+positions[2]))
+	v.wantCounters(t, counters{"a": 2})
+	wantRefusalWith(t, v.restore(s.repository, "--before", positions[3], "--skip", end.ID+":1"), "no write starts")
+	wantRefusalWith(t, v.restore(s.repository, "--before", positions[1], "--skip", positions[1]), "does not precede")
+}
+
+func TestPatternsAndEmptyResults(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	s.log(format.Single, 1, "MSET cart:1 1 order:1 1 other 1")
+	s.log(format.Single, 2, "FLUSHDB")
+	_, err := s.do("restore", "--target", v.Addr)
+	wantRefusalWith(t, err, "no selected keys")
+	s.into(v, append(timeFlag(s.at(1)), "--match", "cart:*", "--match", "order:*")...)
+	v.wantCounters(t, counters{"cart:1": 1, "order:1": 1})
+}
+
+// The target lacks the memory from the start, or only after the check.
+func TestRestoreEvictsNothing(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	var commands []string
+	for i := range 3000 {
+		commands = append(commands, fmt.Sprint("SETRANGE old:", i, " 10000 x"))
+	}
+	s.log(format.Single, 1, commands...)
+	v.c.Must(t, "DEBUG", "POPULATE", "1000")
+	admin := v.Client(t)
+	limit := func() { pipeline(admin, strings.Fields("CONFIG SET maxmemory 20mb maxmemory-policy allkeys-lru")) }
+	limit()
+	_, err := s.do("restore", "--target", v.Addr)
+	wantRefusalWith(t, err, "nothing was written")
+	v.c.Must(t, "CONFIG", "SET", "maxmemory", "1gb")
+	_, err = s.do("restore", "--target", interceptingRelay(t, v.Addr, "SETNAME", limit))
+	wantRefusalWith(t, err, "about to evict")
+	wantInfo(t, v.Server, "evicted_keys", "0")
+}
+
+func TestMachineLacksMemory(t *testing.T) {
+	t.Parallel()
+	s := newScript(t, format.Single)
+	s.log(format.Single, 1, "SET k 1")
+	_, err := s.do("restore", "--dry-run", "--max-memory", "1mb")
+	wantRefusalWith(t, err, "lacks the memory")
+}
+
+// Large values reach a user who is limited to their prefix, and a stream keeps the pending entry of a trimmed message.
+// A value that is flushed on the way does not appear.
+func TestLargeValues(t *testing.T) {
+	t.Parallel()
+	s, v, text := newScript(t, format.Single), newViewer(t, oracle.Ours(t)), strings.Repeat("x", 1<<20)
+	s.log(format.Single, 1, "RPUSH app:list "+text+" "+text+" middle "+text, "XADD app:s 1 f 1",
+		"XGROUP CREATE app:s g 0", "XCLAIM app:s g c 0 1 FORCE", "XADD app:s MAXLEN 1 2 f "+text+text)
+	v.c.Must(t, strings.Fields("ACL SETUSER app on >secret ~app:* +@all -@admin -memory")...)
+	for range 2 {
+		s.must("restore", "--replace", "--target", "redis://app:secret@"+v.Addr)
+	}
+	v.want(t, "XACK app:s g 1", ":1")
+	v.want(t, "LLEN app:list", ":4")
+
+	admin := v.Client(t)
+	flush := func() { pipeline(admin, []string{"FLUSHALL"}) }
+	staged := "app:list:redis-migrate:staged{" + crc.SlotTag(crc.Slot([]byte("app:list"))) + "}"
+	evict := func() { pipeline(admin, []string{"DEL", staged}) }
+	_, err := s.do("restore", "--replace", "--target", interceptingRelay(t, v.Addr, "}\r\n$8\r\napp:list\r", evict))
+	wantRefusalWith(t, err, "evicted on the way")
+	_, err = s.do("restore", "--replace", "--target", interceptingRelay(t, v.Addr, "RENAME", flush))
+	wantRefusalWith(t, err, "was not copied")
+	v.want(t, "EXISTS app:list", ":0")
+}
+
+// Redis 7.0 cannot RESTORE a small set of a newer version, so it gets ordinary commands.
+func TestKeepInOlderServer(t *testing.T) {
+	t.Parallel()
+	r, s, v := inDirectory(t), serve(t, oracle.Ours(t)), newViewer(t, oracle.Real(t))
+	s.Client(t).Must(t, "SADD", "contested", "old")
+	s.Client(t).Must(t, "SADD", "other{", "old")
+	r.follow(s.Addr)
+	r.awaitBase(1)
+	writer := v.Client(t)
+	create := func() { pipeline(writer, []string{"SADD", "contested", "new"}) }
+	r.must("restore", "--on-conflict", "keep", "--target", interceptingRelay(t, v.Addr, "old", create))
+	v.want(t, "SMEMBERS contested", `*[$"new"]`)
+	v.want(t, "SMEMBERS other{", `*[$"old"]`)
+	v.want(t, "DBSIZE", ":2")
+}
+
+// Replacing keys with the result of --skip must not lose the writes that the backup has not stored yet.
+func TestSkipWaitsForBackup(t *testing.T) {
+	t.Parallel()
+	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
+	r.follow(v.Addr, "--upload-interval", "5s")
+	r.awaitBase(1)
+	v.c.Must(t, "RPUSH", "jobs", "old")
+	r.record(v.Server, "FLUSHALL")
+	var entry struct{ Position string }
+	decode(t, r.must("log", "--command", "flushall", "--json"), &entry)
+	v.c.Must(t, "RPUSH", "jobs", "new")
+	r.must("restore", "--skip", entry.Position, "--replace", "--target", v.Addr)
+	v.want(t, "LRANGE jobs 0 -1", `*[$"old" $"new"]`)
+}
+
+// The first chunks of a large hash create no key, because their fields have expired.
+func TestLargeHashWithExpiredFields(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	commands := []string{"HSET h kept 1"}
+	for i := range 200 {
+		commands = append(commands, fmt.Sprint("HSET h ", i, " ", strings.Repeat("x", 100_000)),
+			fmt.Sprint("HPEXPIREAT h ", s.deadline(10), " FIELDS 1 ", i))
+	}
+	s.log(format.Single, 1, commands...)
+	s.into(v)
+	v.want(t, "HKEYS h", `*[$"kept"]`)
+}
+
+// Until a large value is complete, the target also holds the one that it replaces.
+func TestReplacingNeedsMemoryForBoth(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	s.log(format.Single, 1, "SETRANGE k 30000000 x")
+	v.c.Must(t, "SETRANGE", "k", "30000000", "y")
+	v.c.Must(t, "CONFIG", "SET", "maxmemory", "50mb")
+	_, err := s.do("restore", "--replace", "--target", v.Addr)
+	wantRefusalWith(t, err, "nothing was written")
+}
