@@ -126,8 +126,10 @@ backup:
   repository: ""
   # A Secret whose keys become environment variables, such as AWS_ACCESS_KEY_ID and AWS_ENDPOINT_URL.
   existingSecret: ""
-  # How far back the data can be restored. "0" keeps everything.
-  retain: 7d
+  # How far back the data can be restored. "0" keeps everything. "" keeps what the repository remembers, at first 7d.
+  retain: ""
+  # How often the latest state is verified. It is restored if the pod has the memory; otherwise checksums are verified.
+  verifyInterval: 1d
   # The public age keys to which the backup is encrypted.
   recipients: []
   # Further options of "redis-backup run".

@@ -52,3 +52,37 @@ tests:
             exp_annotations:
               summary: The backup b of cache fails to take bases, or to merge or prune.
               runbook_url: docs/alerts.md#vermilionbackuperrors
+
+  - name: a failed verification, and an overdue one
+    interval: 1m
+    input_series:
+      - {series: 'redis_backup_verification_failed{job="shop",instance="a"}', values: 0x4 1x10}
+      - {series: 'redis_backup_verification_age_seconds{job="cache",instance="b"}', values: 960+60x15}
+      - {series: 'redis_backup_verification_interval_seconds{job="cache",instance="b"}', values: 600x15}
+    alert_rule_test:
+      - {alertname: VermilionBackupUnverified, eval_time: 9m, exp_alerts: []}
+      - alertname: VermilionBackupUnverified
+        eval_time: 10m
+        exp_alerts:
+          - exp_labels: {job: shop, instance: a, severity: critical}
+            exp_annotations:
+              summary: The backup a of shop may not be restorable.
+              runbook_url: docs/alerts.md#vermilionbackupunverified
+          - exp_labels: {job: cache, instance: b, severity: critical}
+            exp_annotations:
+              summary: The backup b of cache may not be restorable.
+              runbook_url: docs/alerts.md#vermilionbackupunverified
+
+  - name: a server that has come back empty
+    interval: 1m
+    input_series:
+      - {series: 'redis_backup_undecided_timelines{job="shop",instance="a"}', values: 0 1x20}
+    alert_rule_test:
+      - {alertname: VermilionBackupUndecided, eval_time: 15m, exp_alerts: []}
+      - alertname: VermilionBackupUndecided
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {job: shop, instance: a, severity: warning}
+            exp_annotations:
+              summary: The backup a has writes that shop may have lost.
+              runbook_url: docs/alerts.md#vermilionbackupundecided

@@ -329,3 +329,21 @@ groups:
         annotations:
           summary: "The backup {{ $labels.instance }} of {{ $labels.job }} fails to take bases, or to merge or prune."
           runbook_url: docs/alerts.md#vermilionbackuperrors
+
+      - alert: VermilionBackupUnverified
+        expr: |
+          redis_backup_verification_failed{job!=""} == 1
+          or redis_backup_verification_age_seconds{job!=""} > 2 * redis_backup_verification_interval_seconds{job!=""}
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The backup {{ $labels.instance }} of {{ $labels.job }} may not be restorable."
+          runbook_url: docs/alerts.md#vermilionbackupunverified
+
+      - alert: VermilionBackupUndecided
+        expr: redis_backup_undecided_timelines{job!=""} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup {{ $labels.instance }} has writes that {{ $labels.job }} may have lost."
+          runbook_url: docs/alerts.md#vermilionbackupundecided

@@ -78,7 +78,7 @@
   {{- $from := $restore.repository | default $restore.existingClaim | trimSuffix "/" }}
   {{- $to := $backup.repository | default (include "vermilion.backupClaim" .) | trimSuffix "/" }}
   {{- if and $backup.enabled (eq $from $to) }}
-    {{- include "vermilion.fail" (list "The backup would record the empty servers as the latest state in" $from
+    {{- include "vermilion.fail" (list "The backup would record the empty servers as a second timeline in" $from
       "before they are restored from it. Back up to another place, or set backup.enabled in a later upgrade.") }}
   {{- end }}
 {{- end }}

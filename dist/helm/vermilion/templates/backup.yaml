@@ -38,7 +38,10 @@ spec:
             - {{ $values.repository | default "/backup/repository" | quote }}
             - --spool=/tmp/spool
             - --metrics=:9121
+            - --verify-interval={{ $values.verifyInterval }}
+            {{- if ne (toString $values.retain) "" }}
             - --retain={{ $values.retain }}
+            {{- end }}
             {{- range $values.recipients }}
             - --recipient={{ . }}
             {{- end }}
