@@ -27,16 +27,19 @@ func (v *viewer) wantLatest(r *repository, m mark, flags ...string) {
 
 // restoreLatest expects the source's present state, after a decision if recorded writes were lost.
 func (h *history) restoreLatest(present mark) {
+	if h.lost == "" && h.viewer.Name == "ours" { // the others do not always know their history
+		// The record that a new base supersedes the old timeline is stored after that base.
+		h.repo.await("that one timeline is the latest", func(l listing) bool { return l.Undecided == nil })
+	}
 	undecided := h.repo.list().Undecided
 	if h.lost != "" && !slices.Contains(undecided, h.lost) {
 		h.t.Fatalf("writes of %s were lost, but the choices are %q", h.lost, undecided)
 	}
-	if h.lost == "" && undecided != nil && h.viewer.Name == "ours" { // the others do not always know their history
-		h.t.Fatalf("no write was lost, but the choices are %q\n%q", undecided, h.repo.objects())
+	if h.lost != "" {
+		wantRefusalWith(h.t, h.viewer.restore(h.repo), h.lost)
 	}
 	for _, id := range undecided {
 		if id != present.id {
-			wantRefusalWith(h.t, h.viewer.restore(h.repo), id)
 			h.repo.must("retire", "--timeline", id)
 		}
 	}

@@ -87,7 +87,7 @@ func TestInterruptedRestore(t *testing.T) {
 	t.Parallel()
 	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
 	half := "RPUSH list" + strings.Repeat(" "+strings.Repeat("x", 1000), 3000)
-	s.log(format.Single, 1, half, "RPUSH list middle", half)
+	s.log(format.Single, 1, half, "RPUSH list middle-middle", half)
 	admin := v.Client(t)
 	forbid := func() { pipeline(admin, strings.Fields("ACL SETUSER default -@write")) }
 	_, err := s.do("restore", "--target", interceptingRelay(t, v.Addr, "middle", forbid))
@@ -152,7 +152,7 @@ func TestRestoreEvictsNothing(t *testing.T) {
 func TestMachineLacksMemory(t *testing.T) {
 	t.Parallel()
 	s := newScript(t, format.Single)
-	s.log(format.Single, 1, "SET k 1")
+	s.log(format.Single, 1, "SETRANGE k 200000000 x")
 	_, err := s.do("restore", "--dry-run", "--max-memory", "1mb")
 	wantRefusalWith(t, err, "lacks the memory")
 }
