@@ -185,6 +185,17 @@ func TestReplacedShard(t *testing.T) {
 	v.wantCounters(t, counters{"a": 1, "b": 1})
 }
 
+// moveByKey moves a slot that has one key. Unlike an atomic migration, this has no deadline to miss under load.
+func (m *member) moveByKey(t *testing.T, key string, to *member) {
+	slot := strconv.Itoa(crc.Slot([]byte(key)))
+	oracle.AwaitClusterAgreement(t, m.Server, to.Server)
+	to.do(t, "CLUSTER SETSLOT", slot, "IMPORTING", m.id)
+	m.do(t, "CLUSTER SETSLOT", slot, "MIGRATING", to.id)
+	m.do(t, "MIGRATE", to.HostPort(), key, "0 60000")
+	to.do(t, "CLUSTER SETSLOT", slot, "NODE", to.id)
+	m.do(t, "CLUSTER SETSLOT", slot, "NODE", to.id)
+}
+
 // The epoch changes while the program is away. Only a slot that has left and returned comes from an earlier position.
 func TestEpochChangesUnobserved(t *testing.T) {
 	t.Parallel()
@@ -199,13 +210,13 @@ func TestEpochChangesUnobserved(t *testing.T) {
 	a.do(t, "SET", travels, "1")
 	p.stop()
 	a.do(t, "DEL", stays)
-	a.moveAtomically(t, 1, b)
+	a.moveByKey(t, travels, b)
 	a.do(t, "INCR", stays)
 	away := positionOf(t, a.c)
-	b.moveAtomically(t, 1, a)
+	b.moveByKey(t, travels, a)
 	p.start()
 	p.awaitLog("following", 4)
-	a.moveAtomically(t, 1, b)
+	a.moveByKey(t, travels, b)
 	p.stop()
 	check(t, v.restore(r, "--before", away.String()))
 	v.wantCounters(t, counters{stays: 1, travels: 1})

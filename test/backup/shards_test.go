@@ -37,6 +37,9 @@ func startMember(t *testing.T, bin oracle.Binary) *member {
 	m.Server = serveMortal(t, bin, "--cluster-enabled", "yes", "--cluster-port", m.busPort,
 		"--cluster-allow-replica-migration", "no")
 	m.c = m.Client(t)
+	if m.Name == "ours" { // it limits the write pause of a migration, which waits for the disk
+		m.do(t, "CONFIG SET cluster-manual-failover-timeout 60000")
+	}
 	m.id = string(m.do(t, "CLUSTER MYID").Text)
 	m.do(t, "ACL SETUSER backup on >secret", archive.Privileges, "+cluster|myshardid")
 	return m
@@ -58,6 +61,9 @@ func (m *member) moveAtomically(t *testing.T, account int, to *member) {
 		m.c.AwaitAccepted(t, busy, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", to.id)
 	}
 	oracle.Eventually(t, "the migration", func() bool {
+		if jobs, _ := m.c.Do("CLUSTER", "GETSLOTMIGRATIONS"); strings.Contains(jobs.String(), `"failed"`) {
+			t.Fatalf("the migration has failed: %s", jobs.Raw)
+		}
 		reply, _ := to.c.Do("EXISTS", tagOf(account)+"a")
 		return reply.String() == ":1" && m.do(t, "CLUSTER COUNTKEYSINSLOT", slot).String() == ":0"
 	})
