@@ -91,3 +91,19 @@ func TestRewindUnderSameID(t *testing.T) {
 	v.wantLatest(r, lost, "--timeline", lost.id)
 	v.wantLatest(r, kept, "--timeline", next)
 }
+
+// The spool's copy of a lost configuration can be outdated, so its retention must not decide what is pruned.
+func TestLostConfigurationKeepsEverything(t *testing.T) {
+	t.Parallel()
+	r, s := inDirectory(t), serve(t, oracle.Ours(t))
+	p := r.follow(s.Addr)
+	r.awaitBase(1)
+	p.stop()
+	r.must("configure", "--retain", "90d")
+	check(t, os.RemoveAll(filepath.Join(r.dir, "v1", "config")))
+	p.start()
+	p.awaitLog("stored the configuration", 2)
+	if config := r.must("configure"); !bytes.Contains(config, []byte("Retain: everything")) {
+		t.Errorf("got the configuration\n%s", config)
+	}
+}

@@ -30,8 +30,8 @@ type membership struct {
 	claim     repository.Claim
 	migrating map[string]layout.SlotSet // the slots that it is migrating key by key, by the node that receives them
 
-	// trails has, for each node at the other end of such a migration, up to three positions that were known before the
-	// question, newest first: one of that node, one of this node that it knew of, and one of that node again.
+	// trails collects the offsets of a repository.Import for each peer in such a migration. A trail has up to three
+	// positions, newest first: the peer's, this node's, and the peer's. Each was read after the next had arrived.
 	trails map[string][]repository.Position
 }
 

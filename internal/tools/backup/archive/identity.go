@@ -104,6 +104,11 @@ func (a *Archiver) syncConfig(ctx context.Context, catalog *repository.Catalog) 
 	isLost := errors.Is(err, repository.ErrNoConfig)
 	switch {
 	case isLost && a.spool.load(configFile, &config) && config.Admits(a.addresses):
+		if len(catalog.Objects) > 0 { // the copy may have a shorter retention than the lost configuration
+			config.Retention.Period = 0
+			a.Log.Warn(`the configuration was lost, so nothing is pruned without --retain; ` +
+				`check the retention and the recipients with "redis-backup configure"`)
+		}
 	case isLost && len(catalog.Objects) == 0:
 		config = repository.Config{Retention: repository.DefaultRetention}
 	case isLost:
