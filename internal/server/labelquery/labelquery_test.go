@@ -100,7 +100,7 @@ func TestIndexFollowsKeys(t *testing.T) {
 		"TS.ALTER b LABELS host x host x": "[a b c]",
 		"TS.ADD d 1 1 LABELS host x":      "[a c d]",
 		"TS.INCRBY d 1 LABELS host x":     "[a c d]",
-		"CONFIG SET maxmemory-policy allkeys-random maxmemory 1; PING": "[]",
+		"CONFIG SET maxmemory-policy allkeys-random maxmemory-eviction-tenacity 100 maxmemory 1; PING": "[]",
 	} {
 		t.Run(commands, func(t *testing.T) {
 			_, c := start(t)
