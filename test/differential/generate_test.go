@@ -76,6 +76,9 @@ func playSequence(t *testing.T, w *Harness, server string, specs []Spec, seed ui
 	if server == oracletest.Redis8 {
 		steps = slices.DeleteFunc(steps, func(s Step) bool { return hasFlexibleFieldOptions(s.Argv) })
 	}
+	if server == oracletest.Redis88 {
+		steps = slices.DeleteFunc(steps, func(s Step) bool { return isConditionalIncrex(s.Argv) })
+	}
 	if server == oracletest.Valkey9 {
 		steps = slices.DeleteFunc(steps, func(s Step) bool { return lacksFieldsKeyword(s.Argv) })
 	}
@@ -115,6 +118,12 @@ func playSequence(t *testing.T, w *Harness, server string, specs []Spec, seed ui
 		t.Fatal(err)
 	}
 	Report(t, []Difference{d}, replay)
+}
+
+// isConditionalIncrex reports whether argv is INCREX with Valkey's NX or XX, which Redis refuses and we accept.
+func isConditionalIncrex(argv []string) bool {
+	isCondition := func(arg string) bool { return strings.EqualFold(arg, "NX") || strings.EqualFold(arg, "XX") }
+	return strings.EqualFold(argv[0], "INCREX") && slices.ContainsFunc(argv, isCondition)
 }
 
 // lacksFieldsKeyword reports whether argv has another word in the place of FIELDS, which Valkey 9.1.0 overlooks.
