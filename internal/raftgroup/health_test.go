@@ -144,3 +144,24 @@ func TestLeaseLastsWithUnequalTimeouts(t *testing.T) {
 		}
 	}
 }
+
+// Behind slow links, a leader's heartbeats keep its followers from an election, but each lease has ended when it is
+// granted.
+func TestLeaderWithoutLeaseIsReplaced(t *testing.T) {
+	for seed := range campaign.Seeds(t, 100) {
+		c := foundedCluster(t, seed)
+		slow := c.leader()
+		for range 10 {
+			slow.Latency += electionTimeout / 20
+			c.Run(electionTimeout / 2)
+		}
+		isReplaced := func() bool {
+			m := c.leader()
+			return m != nil && m != slow && m.Now() < m.confirmed.Lease
+		}
+		if !c.runUntil(15, isReplaced) {
+			t.Fatalf("no other node has taken over:\n%s", c.describe())
+		}
+		c.verify()
+	}
+}

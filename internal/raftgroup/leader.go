@@ -39,6 +39,8 @@ type tenure struct {
 
 	confirmed Confirmation // what the dataset has to be told
 	reported  Confirmation // what it has been told
+	// ticksWithoutLease counts consecutive ticks. Unlike a duration, it does not include a pause of the process.
+	ticksWithoutLease int
 
 	unsent   Batch // the rest of a batch that spans several entries
 	inflight []proposal
@@ -238,11 +240,18 @@ func (n *Node) tickLeader() {
 	t := n.tenure
 	now := n.host.Now()
 	timeout := n.cfg.ElectionTimeout
+	t.ticksWithoutLease++
+	if now < t.confirmed.Lease || !n.established() {
+		t.ticksWithoutLease = 0
+	}
 	switch {
 	case n.diskIsStuck():
 		n.stepDown("its disk does not complete a write")
 	case len(t.inflight) != 0 && now-t.waitingSince > stallTimeouts*timeout:
 		n.stepDown("no majority stores its entries")
+	case t.ticksWithoutLease > stallTimeouts*TicksPerElection: // its heartbeats would prevent an election for ever
+		n.stepDown("a round trip to a majority takes longer than the lease; if all links are that slow, " +
+			"raise raft-election-timeout on every node")
 	case n.datasetIsStuck() && n.bestSuccessor() != 0:
 		n.stepDown("its event loops do not respond")
 	case t.successor != 0 && now-t.transferBegan > 2*timeout:

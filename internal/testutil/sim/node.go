@@ -5,7 +5,8 @@ import "time"
 // Node is one simulated process on its own machine. It provides a clock, timers and messaging. The state of the
 // protocol under test is not part of the Node; the test stores it.
 type Node struct {
-	ID int // counted from 0
+	ID      int           // counted from 0
+	Latency time.Duration // added to the delay of each message from or to this node
 
 	w           *World
 	up          bool
@@ -47,7 +48,7 @@ func (n *Node) Every(d time.Duration, fn func()) {
 // crashes before it arrives. Any message is also dropped with probability World.Loss.
 func (n *Node) Send(to *Node, deliver func()) {
 	w := n.w
-	delay := w.MinDelay
+	delay := w.MinDelay + n.Latency + to.Latency
 	if jitter := w.MaxDelay - w.MinDelay; jitter > 0 {
 		delay += time.Duration(w.Rand.Int64N(int64(jitter)))
 	}
