@@ -114,16 +114,40 @@ func TestScriptsMayCloseTheirSide(t *testing.T) {
 	const commands = 3000
 	for _, address := range []string{leader.Addr, leader.ProxyAddr, follower.ProxyAddr} {
 		c := dial(t, address)
-		if err := c.Write(bytes.Repeat(oracle.AppendCommand(nil, "INCR", address), commands)); err != nil {
-			t.Fatal(err)
-		}
-		c.Conn.(*net.TCPConn).CloseWrite()
+		runScript(t, c, bytes.Repeat(oracle.AppendCommand(nil, "INCR", address), commands))
 		for i := range commands {
 			wantNext(t, c, strconv.Itoa(i+1))
 		}
 		wantClosed(t, c)
 		g.Must(t, "DEL", address)
 	}
+}
+
+func TestScriptContinuesAfterBackgroundQuery(t *testing.T) {
+	t.Parallel()
+	g, leader, follower := startSteady(t, grouptest.Options{})
+	g.Must(t, "FT.CREATE", "index", "SCHEMA", "text", "TEXT")
+	longQuery := strings.Repeat("word ", 300)
+	for _, address := range []string{leader.Addr, leader.ProxyAddr, follower.ProxyAddr} {
+		const rounds = 10
+		round := oracle.AppendCommand(nil, "FT.SEARCH", "index", longQuery)
+		round = oracle.AppendCommand(round, "INCR", address)
+		c := dial(t, address)
+		runScript(t, c, bytes.Repeat(round, rounds))
+		for i := range rounds {
+			wantNext(t, c, "0")
+			wantNext(t, c, strconv.Itoa(i+1))
+		}
+		wantClosed(t, c)
+	}
+}
+
+func runScript(t *testing.T, c *oracle.Client, commands []byte) {
+	t.Helper()
+	if err := c.Write(commands); err != nil {
+		t.Fatal(err)
+	}
+	c.Conn.(*net.TCPConn).CloseWrite()
 }
 
 func TestDeadFollowerSwallowsNoJobs(t *testing.T) {

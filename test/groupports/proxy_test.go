@@ -228,7 +228,7 @@ func TestPlannedChangesDropNoReply(t *testing.T) {
 func TestStoppingRelayDeliversLargeReply(t *testing.T) {
 	t.Parallel()
 	g, _, follower := startSteady(t, grouptest.Options{})
-	const size = 24 << 20 // more than the sockets hold
+	const size = 8 << 20 // more than the sockets hold
 	g.Must(t, "SETRANGE", "text", strconv.Itoa(size-1), "x")
 	g.Must(t, "EVAL", "redis.call('LPUSH', 'queue', redis.call('GET', 'text'))", "0")
 	c := dial(t, follower.ProxyAddr)

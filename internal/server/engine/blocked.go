@@ -432,6 +432,7 @@ func (s *Session) AwaitReply(c *command.Ctx) (sendReply func(reply []byte)) {
 // AwaitReplyFunc is like AwaitReply, but the returned function takes a callback that builds the reply. The callback
 // runs on the session's loop, inside the gate, and only if the session is still blocked.
 func (s *Session) AwaitReplyFunc(c *command.Ctx) (sendReply func(reply func() []byte)) {
+	s.AllowHalfClose()
 	s.Block(c, 0)
 	l, b := s.Loop, s.Blocked
 	// sendReply may use b after the wait was canceled, so FinishBlocked must not recycle b. Setting text to nil

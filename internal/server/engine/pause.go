@@ -248,6 +248,15 @@ func (s *Session) postponeAndKeepAlive() {
 	s.postpone()
 }
 
+// AllowHalfClose must precede a pause in which the server works on the session's own command. In a Raft group, a client
+// that has only finished sending then gets its replies, and one that has given up is still dropped. Other servers do
+// not tell the two apart, and drop both like any blocked client.
+func (s *Session) AllowHalfClose() {
+	if s.Conn.DropAbandoned {
+		s.Conn.IgnoreHangup()
+	}
+}
+
 // postponeForState postpones a command that waits for the state of the server or its Raft group. A healthy leader's
 // backpressure must not cut short a script that has closed its side of the connection.
 func (s *Session) postponeForState() {

@@ -79,6 +79,7 @@ func (g *Scripting) Run(s *engine.Session, c *command.Ctx, row *cmdtable.Row) (d
 	if a.awaitingInput {
 		c.Buf = append(c.Buf, a.debugOutput...)
 	} else {
+		s.AllowHalfClose()
 		s.Conn.PauseRead()
 	}
 	return false
