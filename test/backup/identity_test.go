@@ -7,7 +7,10 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
+	format "vermilion/internal/tools/backup/repository"
+	"vermilion/internal/tools/backup/store"
 	"vermilion/test/oracle"
 )
 
@@ -59,26 +62,35 @@ func TestRulesDuringOutage(t *testing.T) {
 	}
 }
 
-// A group that is put back to copies of all its disks keeps its replication ID.
-func TestRewindUnderSameID(t *testing.T) {
-	t.Parallel()
-	r, v, g := inDirectory(t), newViewer(t, oracle.Ours(t)), startGroup(t, oracle.Ours(t)).(group)
-	p, copies := r.follow(g.address()), t.TempDir()
-	r.awaitBase(1)
-	restart := func(change func(dir, saved string)) {
+// saveDisks restarts a group. It returns a function that puts the group back to copies of its disks as they are now,
+// which keeps its replication ID.
+func (g group) saveDisks() (rewind func()) {
+	t, copies := g.t, g.t.TempDir()
+	restart := func(change func(dir, saved string) error) {
 		for _, n := range g.Nodes {
 			n.Kill(t)
-			change(n.Dir, filepath.Join(copies, n.Port))
+			check(t, change(n.Dir, filepath.Join(copies, n.Port)))
 		}
 		for _, n := range g.Nodes {
 			n.Start(t)
 		}
 	}
+	restart(func(dir, saved string) error { return os.CopyFS(saved, os.DirFS(dir)) })
+	return func() {
+		restart(func(dir, saved string) error { return errors.Join(os.RemoveAll(dir), os.Rename(saved, dir)) })
+	}
+}
+
+func TestRewindUnderSameID(t *testing.T) {
+	t.Parallel()
+	r, v, g := inDirectory(t), newViewer(t, oracle.Ours(t)), startGroup(t, oracle.Ours(t)).(group)
+	p := r.follow(g.address())
+	r.awaitBase(1)
 	r.record(g.master(), "SET common 1")
-	restart(func(dir, saved string) { check(t, os.CopyFS(saved, os.DirFS(dir))) })
+	rewind := g.saveDisks()
 	lost := r.record(g.master(), "SET lost "+strings.Repeat("x", 10_000))
 	v.wantLatest(r, lost)
-	restart(func(dir, saved string) { check(t, errors.Join(os.RemoveAll(dir), os.Rename(saved, dir))) })
+	rewind()
 	next := lost.id + "-0001"
 	p.awaitLog("position="+next, 2)
 	p.stop()
@@ -92,18 +104,76 @@ func TestRewindUnderSameID(t *testing.T) {
 	v.wantLatest(r, kept, "--timeline", next)
 }
 
-// The spool's copy of a lost configuration can be outdated, so its retention must not decide what is pruned.
-func TestLostConfigurationKeepsEverything(t *testing.T) {
+// The source has passed the recorded offset by the time that the program returns. The other write has the same size.
+func TestRewindWhileProgramIsAway(t *testing.T) {
+	t.Parallel()
+	for name, test := range map[string]struct {
+		losesSpool bool
+		write      string
+	}{"same spool": {false, "SET kept 1"}, "new spool": {true, "SET new 11"}} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, v := inDirectory(t).encrypted(), newViewer(t, oracle.Ours(t))
+			g := startGroup(t, oracle.Ours(t)).(group)
+			p := r.follow(g.address())
+			r.awaitBase(1)
+			rewind := g.saveDisks()
+			lost := r.record(g.master(), "SET lost 1")
+			p.stop()
+			rewind()
+			g.Must(t, strings.Fields(test.write)...)
+			kept, err := writeAndMark(t, g.master(), [][]string{{"SET", "more", strings.Repeat("y", 20_000)}})
+			check(t, err)
+			if test.losesSpool {
+				check(t, os.RemoveAll(p.spool))
+			}
+			p.start()
+			next := lost.id + "-0001"
+			r.awaitStored(position{next, kept.offset})
+			v.wantLatest(r, lost, "--timeline", lost.id)
+			v.wantLatest(r, kept, "--timeline", next)
+		})
+	}
+}
+
+// A promotion is taken back, and the source stays on a timeline that has been superseded.
+func TestFollowedTimelineIsReopened(t *testing.T) {
+	t.Parallel()
+	r, s := inDirectory(t), serve(t, oracle.Ours(t), "--repl-ping-replica-period", "1")
+	r.follow(s.Addr, "--merge-interval", "1s")
+	r.awaitBase(1)
+	m := r.record(s, "SET a 1")
+	end := format.End{
+		Shard: format.Single, Position: format.Position{ID: m.id, Offset: m.offset}, Next: idOf("b"), Time: time.Now(),
+	}
+	_, err := format.NewWriter(store.NewDir(r.dir)).PutEnd(t.Context(), end)
+	check(t, err)
+	v := newViewer(t, oracle.Ours(t))
+	oracle.Eventually(t, "a latest state", func() bool {
+		time.Sleep(200 * time.Millisecond) // each attempt starts a process
+		return v.restore(r) == nil
+	})
+	v.wantCounters(t, counters{"a": 1})
+}
+
+// A running program replaces a lost configuration, but does not trust its retention. The copy that an earlier run has
+// left in the spool could also have outdated recipients.
+func TestLostConfiguration(t *testing.T) {
 	t.Parallel()
 	r, s := inDirectory(t), serve(t, oracle.Ours(t))
-	p := r.follow(s.Addr)
+	lose := func() { check(t, os.Rename(filepath.Join(r.dir, "v1", "config"), filepath.Join(t.TempDir(), "lost"))) }
+	p := r.follow(s.Addr, "--merge-interval", "1s")
 	r.awaitBase(1)
-	p.stop()
-	r.must("configure", "--retain", "90d")
-	check(t, os.RemoveAll(filepath.Join(r.dir, "v1", "config")))
-	p.start()
+	lose()
 	p.awaitLog("stored the configuration", 2)
 	if config := r.must("configure"); !bytes.Contains(config, []byte("Retain: everything")) {
 		t.Errorf("got the configuration\n%s", config)
+	}
+	p.stop()
+	recipient, _ := newKeys(t)
+	r.must("configure", "--recipient", recipient)
+	lose()
+	if out, err := r.once("run", s.Addr, "--spool", p.spool); !bytes.Contains(out, []byte("no valid configuration")) {
+		t.Errorf("%v: %s", err, out)
 	}
 }

@@ -185,8 +185,9 @@ func TestReplacedShard(t *testing.T) {
 	v.wantCounters(t, counters{"a": 1, "b": 1})
 }
 
-// moveByKey moves a slot that has one key. Unlike an atomic migration, this has no deadline to miss under load.
-func (m *member) moveByKey(t *testing.T, key string, to *member) {
+// moveByKey moves the slot of an account that has only its first key.
+func (m *member) moveByKey(t *testing.T, account int, to *member) {
+	key := tagOf(account) + "a"
 	slot := strconv.Itoa(crc.Slot([]byte(key)))
 	oracle.AwaitClusterAgreement(t, m.Server, to.Server)
 	to.do(t, "CLUSTER SETSLOT", slot, "IMPORTING", m.id)
@@ -199,6 +200,12 @@ func (m *member) moveByKey(t *testing.T, key string, to *member) {
 // The epoch changes while the program is away. Only a slot that has left and returned comes from an earlier position.
 func TestEpochChangesUnobserved(t *testing.T) {
 	t.Parallel()
+	t.Run("by key", func(t *testing.T) { testEpochChangesUnobserved(t, (*member).moveByKey) })
+	t.Run("atomic", func(t *testing.T) { testEpochChangesUnobserved(t, (*member).moveAtomically) })
+}
+
+func testEpochChangesUnobserved(t *testing.T, move func(from *member, t *testing.T, account int, to *member)) {
+	t.Parallel()
 	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
 	a, b := startMember(t, oracle.Ours(t)), startMember(t, oracle.Ours(t))
 	oracletest.FormCluster(t, []string{a.Addr, b.Addr}, nil)
@@ -210,13 +217,13 @@ func TestEpochChangesUnobserved(t *testing.T) {
 	a.do(t, "SET", travels, "1")
 	p.stop()
 	a.do(t, "DEL", stays)
-	a.moveByKey(t, travels, b)
+	move(a, t, 1, b)
 	a.do(t, "INCR", stays)
 	away := positionOf(t, a.c)
-	b.moveByKey(t, travels, a)
+	move(b, t, 1, a)
 	p.start()
 	p.awaitLog("following", 4)
-	a.moveByKey(t, travels, b)
+	move(a, t, 1, b)
 	p.stop()
 	check(t, v.restore(r, "--before", away.String()))
 	v.wantCounters(t, counters{stays: 1, travels: 1})

@@ -90,7 +90,7 @@ func testShardJoinsAndLeaves(t *testing.T, bin oracle.Binary) {
 		increment(old, tagOf(account)+"a")
 		increment(old, tagOf(account)+"b")
 	}
-	p := r.follow("redis://backup:secret@" + old.Addr)
+	p := r.follow("redis://backup:secret@"+old.Addr, "--merge-interval", "5s")
 	r.awaitBase(1)
 
 	old.do(t, "CLUSTER MEET", added.HostPort(), added.busPort)
@@ -129,7 +129,7 @@ func testShardJoinsAndLeaves(t *testing.T, bin oracle.Binary) {
 	added.Kill()
 	old.do(t, "CLUSTER FORGET", added.id)
 	increment(old, tagOf(0)+"a")
-	p.awaitLog("the shard has left the cluster", 1)
+	p.awaitLog("retiring a shard", 1)
 	r.await("that the shard is retired", func(l listing) bool { return l.Undecided == nil })
 	verify("the removal", old)
 	p.stop()

@@ -9,7 +9,6 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/crc"
 	format "vermilion/internal/tools/backup/repository"
 	"vermilion/test/oracle"
 )
@@ -99,6 +98,63 @@ func TestInterruptedRestore(t *testing.T) {
 	v.want(t, "DBSIZE", ":1")
 }
 
+// A second restore begins while the first one is in the middle of a large value, and ends after it.
+func TestSimultaneousRestores(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	third := "RPUSH list" + strings.Repeat(" "+strings.Repeat("x", 1000), 2000)
+	s.log(format.Single, 1, third, "RPUSH list early-early", third, "RPUSH list later-later", third)
+	startUntil := func(text string) (finish func() error) {
+		reached, resume, result := make(chan bool), make(chan bool), make(chan error, 1)
+		target := interceptingRelay(t, v.Addr, text, func() {
+			close(reached)
+			<-resume
+		})
+		go func() {
+			_, err := s.do("restore", "--replace", "--target", target)
+			result <- err
+		}()
+		select {
+		case <-reached:
+		case err := <-result:
+			t.Fatalf("the restore has ended early: %v", err)
+		}
+		return func() error {
+			close(resume)
+			return <-result
+		}
+	}
+	finishFirst := startUntil("later")
+	finishSecond := startUntil("early")
+	wantRefusalWith(t, finishFirst(), "another restore")
+	v.want(t, "EXISTS list", ":0")
+	check(t, finishSecond())
+	v.want(t, "LLEN list", ":6002")
+	v.want(t, "DBSIZE", ":1")
+}
+
+// A key that was created again after a skipped deletion does not expire with the old one.
+func TestSkipKeepsRecreatedKeys(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	next := func() string { return position{idOf(format.Single), s.tips[format.Single].Offset}.String() }
+	s.log(format.Single, 1, "SET again 10 PXAT 1000", "SET gone 1 PXAT 1000", "SET sum 10")
+	mistake := next()
+	s.log(format.Single, 2, "FLUSHALL", "INCR again", "INCR sum", "SET brief 1 PXAT 2000")
+	if r := s.into(v, "--skip", mistake); r.Keys != 4 || r.Expired != 2 {
+		t.Errorf("got %+v", r)
+	}
+	v.wantCounters(t, counters{"again": 1, "sum": 11})
+	check(t, v.restore(s.repository, "--skip", mistake))
+	v.wantCounters(t, counters{"again": 1, "sum": 11})
+
+	unknown := next()
+	s.log(format.Single, 3, "MODULE.WRITE k", "SET brief 2 PXAT 2000")
+	check(t, v.restore(s.repository, "--skip", unknown))
+	v.wantCounters(t, counters{"again": 1, "sum": 1})
+	wantRefusalWith(t, v.restore(s.repository, "--skip", mistake+","+unknown), "written after a skipped command")
+}
+
 func TestSkippedCommands(t *testing.T) {
 	t.Parallel()
 	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
@@ -173,8 +229,8 @@ func TestLargeValues(t *testing.T) {
 
 	admin := v.Client(t)
 	flush := func() { pipeline(admin, []string{"FLUSHALL"}) }
-	staged := "app:list:redis-migrate:staged{" + crc.SlotTag(crc.Slot([]byte("app:list"))) + "}"
-	evict := func() { pipeline(admin, []string{"DEL", staged}) }
+	const deleteStaged = `redis.call('DEL', unpack(redis.call('KEYS', 'app:list:redis-migrate:staged*')))`
+	evict := func() { pipeline(admin, []string{"EVAL", deleteStaged, "0"}) }
 	_, err := s.do("restore", "--replace", "--target", interceptingRelay(t, v.Addr, "}\r\n$8\r\napp:list\r", evict))
 	wantRefusalWith(t, err, "evicted on the way")
 	_, err = s.do("restore", "--replace", "--target", interceptingRelay(t, v.Addr, "RENAME", flush))

@@ -216,7 +216,7 @@ func (c *copier) encode(to *client, w *writer, r *rdb.Record, req *request) bool
 	from, count := len(w.script.Buf), w.script.N
 	name, isStaged := r.Name, c.keepsKeys && !w.restorable(r.Type)
 	if isStaged { // unlike RESTORE, ordinary commands would change a key that a client has just created
-		r = stagedRecord(r)
+		r = stagedRecord(r, "") // the transaction keeps other runs out
 		w.script.Add("MULTI")
 	}
 	err := w.record(r)
@@ -297,6 +297,9 @@ func (c *copier) copyLarge(
 		}
 		return nil
 	})
+	if c.stagesKeys && rejection == string(errNoKey) {
+		rejection = lostOnTheWay
+	}
 	if rejection != "" {
 		c.report.problem("%.100q was not copied: %.300s", name, rejection)
 	}

@@ -11,13 +11,13 @@ import (
 )
 
 // copyStaged builds a value under a temporary name in the same slot, and then renames it. Clients never see a part of
-// it, and neither does a later run, which would keep that part. The name depends only on the key, so such a run also
-// removes what an interrupted one has left.
+// it, and neither does a later run, which would keep that part.
 func (c *copier) copyStaged(to *client, db int, r *rdb.Record, readValue func(rdb.Visitor) error) error {
 	name := string(r.Name)
-	staged := stagedRecord(r)
-	temporary, marker := string(staged.Name), siblingKey(name, "part")
-	cleanUp := func() error { return to.remove(db, []string{temporary, marker}) }
+	own := staging{to: to, db: db, key: name, token: newToken()}
+	if err := own.removePrevious(); err != nil {
+		return err
+	}
 	if c.keepsKeys {
 		existing, err := to.findExisting(db, []string{name})
 		if err != nil {
@@ -25,14 +25,55 @@ func (c *copier) copyStaged(to *client, db int, r *rdb.Record, readValue func(rd
 		}
 		if existing[name] {
 			c.report.keyExists(db, name)
-			return cleanUp()
+			return nil
 		}
 	}
-	accepted, err := c.copyLarge(to, db, staged, readValue, marker)
+	if err := own.begin(); err != nil {
+		return err
+	}
+	staged := stagedRecord(r, own.token)
+	accepted, err := c.copyLarge(to, db, staged, readValue, own.markerKey())
 	if accepted && err == nil {
 		err = c.publish(to, db, staged, name)
 	}
-	return cmp.Or(err, cleanUp())
+	return cmp.Or(err, own.remove())
+}
+
+// A staging is one attempt to build the value of a key. Its temporary keys have a token in their names, so simultaneous
+// attempts cannot mix their chunks. One more key holds the token, so the next attempt finds what an interrupted one has
+// left.
+type staging struct {
+	to         *client
+	db         int
+	key, token string
+}
+
+func (s staging) tokenKey() string  { return siblingKey(s.key, "token") }
+func (s staging) markerKey() string { return siblingKey(s.key, "part"+s.token) }
+
+func (s staging) begin() error {
+	_, err := s.to.run(s.db, s.key, "SET", s.tokenKey(), s.token)
+	return err
+}
+
+// removePrevious removes the keys of the last attempt. If that is still running, it fails at its next step.
+func (s staging) removePrevious() error {
+	previous, err := s.to.run(s.db, s.key, "GET", s.tokenKey())
+	if err != nil || previous.Str == "" {
+		return err
+	}
+	s.token = previous.Str
+	return s.remove()
+}
+
+func (s staging) remove() error {
+	last, err := s.to.run(s.db, s.key, "GET", s.tokenKey())
+	// The marker goes first, because it is the only witness of a value whose elements can expire; see copyLarge.
+	keys := []string{s.markerKey(), stagedName(s.key, s.token)}
+	if last.Str == s.token {
+		keys = append(keys, s.tokenKey())
+	}
+	return cmp.Or(s.to.remove(s.db, keys), err)
 }
 
 // publish gives a staged value its name.
@@ -51,12 +92,15 @@ func (c *copier) publish(to *client, db int, staged *rdb.Record, name string) er
 	}
 	mayHaveExpired := hasElementTTLs(staged.Type) || (staged.Expire >= 0 && staged.Expire <= time.Now().UnixMilli())
 	if !req.repeated && !mayHaveExpired {
-		c.report.problem("%.100q was not copied: it was deleted or evicted on the way", name)
+		c.report.problem("%.100q was not copied: %s", name, lostOnTheWay)
 	}
 	return nil
 }
 
-const errNoKey = remote.ReplyError("ERR no such key")
+const (
+	errNoKey     = remote.ReplyError("ERR no such key")
+	lostOnTheWay = "it was deleted or evicted on the way, or another restore has taken over"
+)
 
 // isSplittableStream reports whether r is a large, buffered stream that ordinary commands recreate without loss. They
 // need less memory in the target than one RESTORE, and block it for less time.
@@ -78,11 +122,13 @@ func decoderOf(r *rdb.Record) func(rdb.Visitor) error {
 }
 
 // stagedRecord returns a copy of r that has the temporary name.
-func stagedRecord(r *rdb.Record) *rdb.Record {
+func stagedRecord(r *rdb.Record, token string) *rdb.Record {
 	staged := *r
-	staged.Name = []byte(siblingKey(string(r.Name), "staged"))
+	staged.Name = []byte(stagedName(string(r.Name), token))
 	return &staged
 }
+
+func stagedName(key, token string) string { return siblingKey(key, "staged"+token) }
 
 // siblingKey returns another name in the slot of a key. It starts with the key, so that an ACL pattern allows both,
 // unless braces in the key prevent that.

@@ -132,8 +132,9 @@ func TestResumePoint(t *testing.T) {
 		{"other", 300, 0, none},
 		{"", 0, 0, none},
 	} {
-		got := server.resumePoint(tip{repository.Position{ID: c.id, Offset: c.offset}, 3, c.dbSince, 0})
-		want := tip{repository.Position{ID: c.id, Offset: c.want}, 3, c.dbSince, 0}
+		want := tip{Position: repository.Position{ID: c.id, Offset: c.offset}, DB: 3, DBSince: c.dbSince}
+		got := server.resumePoint(want)
+		want.Offset = c.want
 		if c.want == none {
 			want = tip{}
 		}

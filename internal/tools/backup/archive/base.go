@@ -202,7 +202,8 @@ func (s *shard) takeBase(ctx context.Context, l *link, onlySnapshot bool) (start
 	s.covered = later(s.covered, base.Time)
 	offset := base.Position.Offset
 	s.isBroken = s.unknown.ID == base.Position.ID && s.unknown.Offset > offset
-	return tip{base.Position, base.DB, offset, offset - base.Unchanged}, base.Time, nil
+	start = tip{Position: base.Position, DB: base.DB, DBSince: offset, LastWrite: offset - base.Unchanged}
+	return start, base.Time, nil
 }
 
 // transferBase completes base and stores it.

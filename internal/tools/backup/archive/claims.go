@@ -200,8 +200,8 @@ func (s *shard) noteRelease(node, previous *status) {
 	}
 }
 
-// leave closes the log of a shard that has given its slots away and left the cluster, and retires its timeline. The
-// last state of a shard that has failed instead stays until an operator decides. ctx is canceled when the run stops.
+// leave closes the log of a shard that has given its slots away and left the cluster; see retireDeparted. The last
+// state of a shard that has failed instead stays until an operator decides. ctx is canceled when the run stops.
 func (s *shard) leave(ctx context.Context) error {
 	hasLeft := ctx.Err() == nil || s.isDissolved.Load()
 	if !hasLeft || !s.isEmpty.Load() || s.tip.ID != s.master.Load().id {
@@ -211,20 +211,57 @@ func (s *shard) leave(ctx context.Context) error {
 	claim := repository.Claim{Start: t.Offset, End: t.Offset, Period: repository.Period{From: now, To: now}}
 	o, err := s.spool.PutSegment(context.Background(), repository.Segment{
 		Shard: s.name, ID: t.ID, Start: t.Offset, End: t.Offset, DB: t.DB, EndDB: t.DB, From: now, To: now,
-		Unchanged: t.Offset - t.LastWrite, Claims: []repository.Claim{claim},
+		Unchanged: t.Offset - t.LastWrite, Tail: t.Tail, Claims: []repository.Claim{claim},
 	}, nil)
 	if err != nil {
 		return err
 	}
-	s.spool.add(o, nil)
-	if s.isDissolved.Load() { // restores need the timeline until the log of the new owner has the last slots
-		sleep(ctx, shardGrace+2*s.UploadInterval)
+	s.spool.add(o, func() { wake(s.checkSoon) })
+	return nil
+}
+
+// retireDeparted reports whether leave has closed the log of a head. It retires such a head once the stored logs of the
+// other shards have all slots, because restores need it until then.
+func (a *Archiver) retireDeparted(ctx context.Context, c *repository.Catalog, h repository.Head) (bool, error) {
+	last, isClosed, err := lastClaim(ctx, c, h)
+	if !isClosed || err != nil {
+		return false, err
 	}
-	end := repository.End{Shard: s.name, Position: t.Position, Time: now}
-	if o, err = s.spool.PutEnd(context.Background(), end); err == nil {
-		s.spool.add(o, nil)
+	accounted := last.Unassigned.Set()
+	for _, other := range c.Heads() {
+		claim, isClosed, err := lastClaim(ctx, c, other)
+		if err != nil {
+			return true, err
+		}
+		if owned := claim.Owned(); !isClosed && c.Restorable(other.Position) {
+			accounted.AddAll(&owned)
+		}
 	}
-	return err
+	if accounted.Len() < layout.Slots {
+		return true, nil
+	}
+	a.Log.Info("retiring a shard whose slots the other shards have", "shard", h.Shard, "timeline", h.Position.ID)
+	return true, c.Retire(ctx, []string{h.Position.ID}, h.To)
+}
+
+// lastClaim returns the last claim of a master within the log of a head, and whether leave has closed that log.
+func lastClaim(
+	ctx context.Context, c *repository.Catalog, h repository.Head,
+) (_ repository.Claim, isClosed bool, _ error) {
+	if h.Shard == repository.Single {
+		return repository.Claim{}, false, nil
+	}
+	for claim, err := range c.Claims(ctx, h.Position) {
+		switch {
+		case err != nil:
+			return claim, false, err
+		case claim.Node == "":
+			isClosed = true
+		case claim.Start <= h.Position.Offset:
+			return claim, isClosed, nil
+		}
+	}
+	return repository.Claim{}, isClosed, nil
 }
 
 // A claimQueue has the claims of a shard that further segments need.

@@ -103,7 +103,7 @@ func (a *Archiver) syncConfig(ctx context.Context, catalog *repository.Catalog) 
 	config, err := catalog.Config(ctx)
 	isLost := errors.Is(err, repository.ErrNoConfig)
 	switch {
-	case isLost && a.spool.load(configFile, &config) && config.Admits(a.addresses):
+	case isLost && a.spool.load(configFile, &config) && a.mayReinstate(catalog, config):
 		if len(catalog.Objects) > 0 { // the copy may have a shorter retention than the lost configuration
 			config.Retention.Period = 0
 			a.Log.Warn(`the configuration was lost, so nothing is pruned without --retain; ` +
@@ -138,6 +138,18 @@ func (a *Archiver) syncConfig(ctx context.Context, catalog *repository.Catalog) 
 	}
 	a.hasJoined.Store(true)
 	return a.spool.save(configFile, config)
+}
+
+// mayReinstate reports whether the spool's copy may replace a lost configuration. The copy of an earlier run could
+// bring back a recipient that an operator has removed since, or end the encryption.
+func (a *Archiver) mayReinstate(catalog *repository.Catalog, saved repository.Config) bool {
+	if !saved.Admits(a.addresses) {
+		return false
+	}
+	if catalog.HasConfig() { // it is damaged, but its name tells what it said
+		return catalog.NamesConfig(saved)
+	}
+	return a.hasJoined.Load() || len(catalog.Objects) == 0
 }
 
 // checkDataset returns nil if a source at an unknown address may write to the repository: either that has no source

@@ -2,6 +2,9 @@ package archive
 
 import (
 	"context"
+	"fmt"
+	"io"
+	"slices"
 	"sync"
 
 	"vermilion/internal/tools/backup/repository"
@@ -9,6 +12,7 @@ import (
 
 // A source that is put back to a snapshot of its machines or disks keeps its replication ID, and writes other commands
 // at offsets that are already recorded. Its stream then becomes another timeline; see repository.NextIncarnation.
+// checkRewind finds such a source while it is behind the recording, and checkOverlap once it has passed it.
 
 // incarnations has the current timeline of each replication ID that has had several.
 type incarnations struct {
@@ -50,4 +54,39 @@ func (s *shard) checkRewind(ctx context.Context, catalog *repository.Catalog) (*
 		s.incarnations.note(next)
 	}
 	return master, nil
+}
+
+// overlap describes the recorded bytes that the link requests again. They take at most half of the backlog's reserve,
+// because further writes could push them out before the handshake.
+func (l *link) overlap() repository.Checksum {
+	available := l.from.Offset + 1 - l.server.fields.Int("repl_backlog_first_byte_offset")
+	reserve := l.server.fields.Int("repl_backlog_size") - (l.server.offset - l.from.Offset)
+	return l.from.Tail.Within(min(available, reserve/2))
+}
+
+// checkOverlap reads the overlap. If that differs from the recording, it begins a new timeline and returns an error.
+func (s *shard) checkOverlap(l *link) error {
+	recorded := l.overlap()
+	l.recent = make(window, recorded.Length)
+	if _, err := io.ReadFull(l.In, l.recent); err != nil {
+		return fmt.Errorf("receive the stream from %s: %w", l.server.host, err)
+	}
+	if recorded.Matches(l.recent) {
+		return nil
+	}
+	next := repository.NextIncarnation(l.from.ID)
+	s.log.Warn("the source has other writes than those recorded", "before", l.from.Position.String(), "timeline", next)
+	s.incarnations.note(next)
+	return fmt.Errorf("the history of %s does not continue the log", l.server.host)
+}
+
+// A window has the last bytes of a stream, as many as its tail needs.
+type window []byte
+
+func (w *window) add(data []byte) {
+	const needed = repository.MaxTailLength
+	*w = append(*w, data...)
+	if len(*w) > 4*needed {
+		*w = slices.Delete(*w, 0, len(*w)-needed)
+	}
 }

@@ -57,7 +57,7 @@ func (a *Archiver) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.noteRivals(catalog)
+	a.noteRivals(ctx, catalog)
 	for s, p := range stored {
 		if err := s.checkBase(ctx, catalog, p, listed); err != nil {
 			return err
@@ -68,7 +68,7 @@ func (a *Archiver) check(ctx context.Context) error {
 
 // noteRivals reports the timelines that make the latest state ambiguous. It also reopens those that have been
 // superseded although the source is still on them, as after a promotion that was taken back.
-func (a *Archiver) noteRivals(catalog *repository.Catalog) {
+func (a *Archiver) noteRivals(ctx context.Context, catalog *repository.Catalog) {
 	heads := catalog.Heads()
 	followed, running := map[string]bool{}, map[string]bool{}
 	for _, s := range a.allShards() {
@@ -83,7 +83,15 @@ func (a *Archiver) noteRivals(catalog *repository.Catalog) {
 	}
 	var rivals []string
 	for _, h := range heads {
-		if (h.HasRival && !followed[h.Position.ID]) || (!running[h.Shard] && len(running) > 0) {
+		isMissing := !running[h.Shard] && len(running) > 0
+		if isMissing {
+			hasDeparted, err := a.retireDeparted(ctx, catalog, h)
+			if err != nil && ctx.Err() == nil {
+				a.Log.Warn("cannot retire a shard", "shard", h.Shard, "error", err.Error())
+			}
+			isMissing = !hasDeparted
+		}
+		if (h.HasRival && !followed[h.Position.ID]) || isMissing {
 			rivals = append(rivals, h.Position.ID)
 		}
 	}

@@ -45,6 +45,7 @@ type recorder struct {
 	scanner  *scanner
 	tip      tip       // the last boundary
 	offset   int64     // of the last byte, which may be inside a transaction
+	partial  window    // the stream between the two
 	arrived  time.Time // when the last byte did
 	acked    time.Time
 	segment  repository.Segment // the one that is growing
@@ -172,8 +173,10 @@ func (r *recorder) record(data []byte, now time.Time) error {
 	if err != nil {
 		return err
 	}
+	r.remember(data, boundary)
 	r.encrypt.XORKeyStream(data, data)
 	if _, err := r.buffer.Write(data); err != nil {
+		r.link.recent = nil // it has gone past the tip
 		return err
 	}
 	if boundary > 0 {
@@ -199,6 +202,16 @@ func (r *recorder) record(data []byte, now time.Time) error {
 	r.shard.received.Add(int64(len(data)))
 	r.shard.spool.size.Add(int64(len(data)))
 	return nil
+}
+
+// remember adds data, whose last boundary is at the given index, to the windows.
+func (r *recorder) remember(data []byte, boundary int) {
+	if boundary > 0 {
+		r.link.recent.add(r.partial)
+		r.link.recent.add(data[:boundary])
+		r.partial = r.partial[:0]
+	}
+	r.partial.add(data[boundary:])
 }
 
 // mark records that the stream has arrived up to the tip.
@@ -306,7 +319,11 @@ func (r *recorder) cut() {
 
 // emit passes the segment to the sealer and opens the next one.
 func (r *recorder) emit() {
+	if r.tip.Offset > r.segment.Start {
+		r.tip.Tail = repository.TailOf(r.link.recent)
+	}
 	c := cut{Segment: r.segment, tip: r.tip}
+	c.Tail = r.tip.Tail
 	c.End, c.EndDB = r.tip.Offset, r.tip.DB
 	c.Unchanged = r.tip.Offset - r.tip.LastWrite
 	if r.reached != nil {

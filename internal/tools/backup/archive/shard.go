@@ -86,11 +86,12 @@ func (a *Archiver) startShard(ctx context.Context, name string, findMaster func(
 		s.follow(ctx)
 		stopWatching()
 		if err := s.leave(parent); err != nil {
-			s.log.Warn("cannot retire the timeline of the shard", "error", err.Error())
+			s.log.Warn("cannot close the log of the shard", "error", err.Error())
 		}
 		a.mu.Lock()
 		delete(a.shards, name)
 		a.mu.Unlock()
+		wake(a.checkSoon)
 	})
 }
 
@@ -261,7 +262,7 @@ func (s *shard) dialForRepository(ctx context.Context) (*link, error) {
 	for _, id := range []string{master.fields["master_replid2"], master.id} {
 		t, ok := catalog.Tip(ctx, id)
 		if ok && t.DB >= 0 && t.Shard == s.name && (id != from.ID || t.Position.Offset > from.Offset) {
-			from = tip{t.Position, t.DB, t.Position.Offset, t.LastWrite}
+			from = tip{t.Position, t.DB, t.Position.Offset, t.LastWrite, t.Tail}
 		}
 	}
 	return s.dial(ctx, from)
@@ -293,6 +294,9 @@ func (s *shard) synchronize(ctx context.Context, l *link) (*recorder, error) {
 		s.wasRefused = true
 		s.noteSnapshot(time.Now())
 		return nil, fmt.Errorf("%s refuses to continue the log", l.server.host)
+	}
+	if err := s.checkOverlap(l); err != nil {
+		return nil, err
 	}
 	start := l.from
 	if outcome.ID != start.ID {

@@ -92,6 +92,7 @@ type tip struct {
 	DB        int   // the selected database
 	DBSince   int64 // DB is selected at all boundaries from this offset on
 	LastWrite int64 // no data changes after this offset
+	Tail      repository.Tail
 }
 
 // forkFrom returns the offset at which the server left its previous replication ID, and whether that ID is id.
@@ -103,7 +104,9 @@ func (s *status) forkFrom(id string) (offset int64, ok bool) {
 // tip. That is t, unless a failover has lost the last writes.
 func (s *status) resumePoint(t tip) tip {
 	if fork, ok := s.forkFrom(t.ID); ok && fork >= t.DBSince {
-		t.Offset = min(t.Offset, fork)
+		if fork < t.Offset {
+			t.Offset, t.Tail = fork, repository.Tail{}
+		}
 		t.LastWrite = min(t.LastWrite, fork)
 	} else if t.ID != s.id {
 		return tip{}
@@ -131,6 +134,7 @@ type link struct {
 	*remote.Conn
 	server *status // as of just before the handshake
 	from   tip     // where the server can continue; zero if a base is needed
+	recent window  // the stream before the last boundary
 }
 
 func (a *Archiver) dialLink(host string) (*link, error) {
@@ -187,8 +191,8 @@ func (a *Archiver) chooseLink(master *status, t tip) (*link, error) {
 	return chosen, nil
 }
 
-// handshake requests the stream after l.from. If that is zero, it requests a snapshot, and also the stream after it
-// unless onlySnapshot is set.
+// handshake requests the stream after l.from, preceded by the overlap. If l.from is zero, it requests a snapshot, and
+// also the stream after it unless onlySnapshot is set.
 func (l *link) handshake(onlySnapshot bool) (replication.Outcome, error) {
 	setup := [][]string{{"CLIENT", "SETNAME", clientName}, {"REPLCONF", "capa", "backup"}}
 	setup = append(setup, []string{"REPLCONF", "rdb-no-compress", "1"}) // zstd does better without LZF before it
@@ -206,7 +210,7 @@ func (l *link) handshake(onlySnapshot bool) (replication.Outcome, error) {
 		}
 	}
 	replID := repository.ReplicationID(l.from.ID)
-	h := replication.Handshake{CanResume: replID != "", ID: replID, Offset: l.from.Offset}
+	h := replication.Handshake{CanResume: replID != "", ID: replID, Offset: l.from.Offset - int64(l.overlap().Length)}
 	if l.server.countsBackups() {
 		h.Port = -1 // Sentinel ignores a replica whose port is invalid, but would list one with port 0 as down
 	}

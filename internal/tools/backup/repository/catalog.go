@@ -230,6 +230,7 @@ type Tip struct {
 	Shard     string
 	LastWrite int64 // as in Object
 	DB        int   // the selected database, or -1 if it is unknown
+	Tail      Tail
 }
 
 // Tip returns the newest restorable state of the timeline id. It reports false if there is none.
@@ -245,7 +246,7 @@ func (c *Catalog) Tip(ctx context.Context, id string) (Tip, bool) {
 	}
 	for _, o := range slices.Backward(t.objects) {
 		if o.End == end && tip.DB < 0 {
-			tip.DB = c.repo.endDB(ctx, o)
+			tip.DB, tip.Tail = c.repo.endOf(ctx, o)
 		}
 	}
 	return tip, true
@@ -260,16 +261,16 @@ func (c *Catalog) NewestBase(p Position) (Object, bool) {
 	return base, end >= p.Offset
 }
 
-// endDB returns the database that is selected at the end of o, or -1 if o does not tell or cannot be read. An initial
-// base tells, so that a writer that is killed before its first segment can continue without a gap.
-func (r *Repository) endDB(ctx context.Context, o Object) int {
+// endOf returns the selected database and the tail at the end of o. db is -1 if o does not tell or cannot be read. An
+// initial base tells, so that a writer that is killed before its first segment can continue without a gap.
+func (r *Repository) endOf(ctx context.Context, o Object) (db int, tail Tail) {
 	if o.Kind != KindSegment && o.Kind != KindBase {
-		return -1
+		return -1, Tail{}
 	}
-	db := -1
+	db = -1
 	err := r.scan(ctx, o, func(f *frameReader) error {
 		if o.Kind == KindSegment || f.header.Initial {
-			db = f.header.EndDB
+			db, tail = f.header.EndDB, f.header.Tail
 		}
 		if o.Kind == KindBase {
 			return io.EOF
@@ -277,9 +278,9 @@ func (r *Repository) endDB(ctx context.Context, o Object) int {
 		return nil
 	})
 	if err != nil {
-		return -1
+		return -1, Tail{}
 	}
-	return db
+	return db, tail
 }
 
 func (t *timeline) last() Object { return t.objects[len(t.objects)-1] }

@@ -168,19 +168,29 @@ func (c *Catalog) Config(ctx context.Context) (Config, error) {
 	return config, nil
 }
 
+// HasConfig reports whether a configuration is listed, even a damaged one.
+func (c *Catalog) HasConfig() bool { return c.configName != "" }
+
+// NamesConfig reports whether the name of the listed configuration has the digest of config.
+func (c *Catalog) NamesConfig(config Config) bool {
+	return strings.HasSuffix(c.configName, digest(config.encode()))
+}
+
+func (c Config) encode() []byte {
+	text, _ := json.MarshalIndent(c, "", "  ") // it has only strings and integers
+	return text
+}
+
 // PutConfig stores the configuration that follows the one in c, unless they are equal. It reports whether they differ.
 func (c *Catalog) PutConfig(ctx context.Context, config Config) (changed bool, err error) {
-	text, err := json.MarshalIndent(config, "", "  ")
-	if err != nil {
-		return false, err
-	}
-	if _, err := c.Config(ctx); err == nil && strings.HasSuffix(c.configName, digest(text)) {
+	if _, err := c.Config(ctx); err == nil && c.NamesConfig(config) {
 		return false, nil
 	}
 	version := 0
 	if match := configPattern.FindStringSubmatch(c.configName); match != nil {
 		version, _ = strconv.Atoi(match[1]) // the pattern admits only digits
 	}
+	text := config.encode()
 	name := fmt.Sprintf("%s/config/%010d-%s", formatDir, version+1, digest(text))
 	if err := c.repo.store.Put(ctx, name, bytes.NewReader(text)); err != nil {
 		return false, fmt.Errorf("store the configuration: %w", err)

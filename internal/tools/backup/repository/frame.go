@@ -35,6 +35,7 @@ type header struct {
 	Initial   bool          `json:"initial,omitempty"`
 	Marks     [][2]int64    `json:"marks,omitempty"` // bytes and nanoseconds since the previous mark
 	Claims    []storedClaim `json:"claims,omitempty"`
+	Tail      Tail          `json:"tail,omitzero"`
 }
 
 // A blockWriter writes each non-empty slice as blocks of one frame.

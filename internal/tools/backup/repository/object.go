@@ -146,6 +146,7 @@ type Segment struct {
 	From, To   time.Time // the stream had arrived up to Start at From, and up to End at To
 	CatchUp    bool      // the source may have executed these commands long before they arrived
 	Unchanged  int64     // how many bytes of the stream before End are known to change no data, such as pings
+	Tail       Tail      // of the stream before End
 	Claims     []Claim   // in a cluster: those during the segment, the last before it and the first after it
 	Marks      []Mark    // ascending; their spacing is the precision of a restore to a time
 }

@@ -71,7 +71,7 @@ func (w *Writer) PutSegment(ctx context.Context, s Segment, data io.Reader) (Obj
 	if o.To.UnixNano() < o.From.UnixNano() { // the clock was set back
 		o.To = o.From
 	}
-	h := header{DB: s.DB, EndDB: s.EndDB}
+	h := header{DB: s.DB, EndDB: s.EndDB, Tail: s.Tail}
 	for _, c := range s.Claims {
 		origin := s.From.UnixNano()
 		h.Claims = append(h.Claims, storedClaim{c, [2]int64{c.From.UnixNano() - origin, c.To.UnixNano() - origin}})
@@ -132,7 +132,7 @@ func (w *Writer) put(ctx context.Context, o Object, h header, content io.Reader)
 // must not be a merged one.
 func (w *Writer) Encrypt(ctx context.Context, o Object) error {
 	e := w.encryption.Load()
-	if len(e.recipients) == 0 || o.Kind != KindSegment || o.Start == o.End {
+	if len(e.recipients) == 0 || o.Kind != KindSegment {
 		return nil
 	}
 	body, err := w.store.Get(ctx, o.Name())
@@ -144,16 +144,23 @@ func (w *Writer) Encrypt(ctx context.Context, o Object) error {
 	if err := frames.next(); err != nil || frames.header.Encrypted {
 		return err
 	}
-	_, err = w.putFrame(ctx, frames.header, e, func(out io.Writer) error {
+	payload := func(out io.Writer) error {
 		_, err := io.Copy(out, frames)
 		return err
-	})
+	}
+	if o.Start == o.End { // only its tail has something to hide
+		payload = nil
+	}
+	_, err = w.putFrame(ctx, frames.header, e, payload)
 	return err
 }
 
 // putFrame stores an object of one frame, and returns its size. payload writes the compressed content, or is nil.
 func (w *Writer) putFrame(ctx context.Context, h header, e *encryption, payload func(io.Writer) error) (int64, error) {
 	h.Encrypted = payload != nil && len(e.recipients) > 0
+	if len(e.recipients) > 0 {
+		h.Tail.conceal()
+	}
 	return putStream(ctx, w.store, h.Name, func(out io.Writer) error {
 		blocks, err := beginFrame(out, h)
 		if err == nil && payload != nil {

@@ -130,7 +130,11 @@ func (j *job) replayLog(p *part, log *repository.Log, search *probe) error {
 	j.bar.Start(progress.Bytes, p.plan.Position.Offset-p.plan.Base.End)
 	p.reached = repository.Position{ID: p.plan.Position.ID, Offset: p.plan.Base.End}
 	r := &replayer{scratch: j.scratch, db: log.DB}
-	skipper := skipper{id: p.reached.ID, offsets: slices.Clone(p.skips), names: j.SkipCommands}
+	p.touched = keySet{}
+	skipper := skipper{
+		id: p.reached.ID, offsets: slices.Clone(p.skips), names: j.SkipCommands,
+		total: len(p.skips), touched: p.touched,
+	}
 	for commands := aof.NewReader(&meter{r: log, bar: &j.bar}, p.reached.Offset); ; {
 		offset := commands.Offset()
 		args, err := commands.Next()
@@ -139,6 +143,7 @@ func (j *job) replayLog(p *part, log *repository.Log, search *probe) error {
 		}
 		if err == nil && !skipper.skips(offset, args[0]) {
 			args[0] = j.Renames.Original(args[0])
+			skipper.noteReplayed(args)
 			err = r.add(args)
 		}
 		if err != nil {

@@ -229,14 +229,10 @@ func (s *selection) matchingOffset(source, target *shard, imp repository.Import,
 	if s.skipsPayloads {
 		return imp.TargetStart, nil
 	}
-	type key struct {
-		db   int
-		name string
-	}
-	gone := map[key]bool{}
+	gone := map[dbKey]bool{}
 	err := s.scan(source, imp.SourceStart, imp.SourceEnd, []string{"del", "unlink"}, func(e *Entry) {
 		for _, name := range e.Args[1:] {
-			gone[key{e.DB, string(name)}] = true
+			gone[dbKey{e.DB, string(name)}] = true
 		}
 	})
 	if err != nil {
@@ -246,7 +242,7 @@ func (s *selection) matchingOffset(source, target *shard, imp repository.Import,
 	err = s.scan(target, imp.TargetStart, imp.TargetEnd, []string{"restore-asking", "restore"}, func(e *Entry) {
 		switch {
 		case !slots.Has(crc.Slot(e.Args[1])):
-		case gone[key{e.DB, string(e.Args[1])}]:
+		case gone[dbKey{e.DB, string(e.Args[1])}]:
 			offset = imp.TargetEnd
 		default:
 			offset = min(offset, e.Transaction.Offset)

@@ -101,9 +101,11 @@ type part struct {
 	plan  *repository.Plan
 	slots *layout.SlotSet // nil for all
 	skips []int64         // the offsets of the commands to leave out
+	only  map[dbKey]bool  // if not nil, the keys to take; the encoder removes those that it finds
 
 	// These fields are set by the replay.
 	reached repository.Position // the start of the transaction that plan.Position is in
+	touched keySet              // see skipper
 	keys    int64
 	digest  string
 	memory  int64 // the bytes that the data takes in the scratch server
@@ -130,10 +132,6 @@ func (s *selection) restore() (*Result, error) {
 	}
 	if err != nil {
 		return nil, err
-	}
-	if j.Skip != nil && j.result.Expired > 0 {
-		j.result.Warnings = append(j.result.Warnings, "the expired keys may include some that were created again "+
-			"after the skipped command, and have inherited the old expiration time")
 	}
 	var digests []string
 	for _, p := range j.parts {
@@ -253,15 +251,11 @@ func (j *job) write(out io.Writer) (version int, err error) {
 		if e == nil {
 			e = newEncoder(j, out)
 		}
-		j.bar.Start("keys", p.keys)
-		compress := j.Target == nil && out != io.Discard // plain sizes tell how much memory the target needs
-		err := j.scratch.snapshot(j.format, compress, func(snapshot io.Reader) error { return e.add(snapshot, p) })
-		j.bar.End()
-		if err := e.out.Err(); err != nil {
+		if err := j.addLoaded(e, p); err != nil {
 			return 0, err
 		}
-		if err != nil {
-			return 0, j.scratch.explain(err)
+		if err := j.addRecreated(e, p); err != nil {
+			return 0, err
 		}
 	}
 	j.result.Keys, j.result.Expired = e.keys, e.expired
@@ -269,6 +263,17 @@ func (j *job) write(out io.Writer) (version int, err error) {
 		return 0, j.emptyError()
 	}
 	return e.version, e.out.End()
+}
+
+// addLoaded passes the part that the scratch server holds to the encoder.
+func (j *job) addLoaded(e *encoder, p *part) error {
+	j.bar.Start("keys", p.keys)
+	defer j.bar.End()
+	err := j.scratch.snapshot(j.format, e.compresses, func(snapshot io.Reader) error { return e.add(snapshot, p) })
+	if e.out.Err() != nil || err == nil {
+		return e.out.Err()
+	}
+	return j.scratch.explain(err)
 }
 
 func (j *job) emptyError() error {
