@@ -24,7 +24,7 @@ var ctx = context.Background()
 // client connects to a server, which may have a password.
 func client(t *testing.T, srv *redistest.Server, password string) *redis.Client {
 	t.Helper()
-	rdb := redis.NewClient(&redis.Options{Addr: srv.Addr(), Password: password})
+	rdb := redis.NewClient(&redis.Options{Addr: srv.Addr(), Password: password, ReadTimeout: time.Minute})
 	t.Cleanup(func() { rdb.Close() })
 	return rdb
 }

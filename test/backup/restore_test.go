@@ -324,7 +324,7 @@ func TestOutputToStdout(t *testing.T) {
 }
 
 func TestRestoreWithCompressedValues(t *testing.T) {
-	t.Parallel()
+	// Not parallel, for the same reason as TestRestoreNeedsNoServerLog.
 	s, v, value := newScript(t, format.Single), newViewer(t, oracle.Ours(t)), strings.Repeat("compressible", 20)
 	s.log(format.Single, 1, "SET k "+value)
 	wrapper := filepath.Join(t.TempDir(), "server")

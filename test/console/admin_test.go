@@ -26,9 +26,9 @@ func TestSlowlog(t *testing.T) {
 	}
 	p.checkViewports("slowlog")
 	p.click("Change threshold")
-	p.fill("dialog input", "20000")
+	p.fill("dialog input", "20000000") // no command may exceed it, even on a busy machine
 	p.press("dialog button.primary")
-	p.sees("Threshold: 20 ms.")
+	p.sees("Threshold: 20 s.")
 	p.click("Reset")
 	p.press("dialog button.danger")
 	p.sees("The log is empty.")

@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"strings"
 	"testing"
-	"time"
 
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
@@ -16,7 +15,7 @@ import (
 func startGroup(t *testing.T, args ...string) (g *grouptest.Group, leader *grouptest.Node) {
 	t.Helper()
 	args = append([]string{"--latency-monitor-threshold", "60000"}, args...) // it also has slow commits
-	g = grouptest.Start(t, grouptest.Options{ElectionTimeout: time.Second, Args: args})
+	g = grouptest.Start(t, grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout, Args: args})
 	g.Must(t, "SET", "greeting", "hello")
 	return g, g.AwaitLeader(t)
 }
@@ -152,7 +151,7 @@ func TestRaftFollowsLeader(t *testing.T) {
 	v.expect("api/command", increment, `[1]`)
 	v.expect("api/line", `{"id":"a","line":"GET greeting"}`, leader.Addr)
 
-	g.Must(t, "RAFT", "TRANSFER", configured.Addr)
+	leader.Client(t).AwaitAccepted(t, "not ready", "RAFT", "TRANSFER", configured.Addr)
 	v.expect("api/command", increment, `[2]`)
 	v.expect("api/line", `{"id":"a","line":"INCR n"}`, "The command was not run")
 	v.expect("api/line", `{"id":"a","line":"INCR n"}`, "(integer) 3")

@@ -157,7 +157,7 @@ func TestMigrateToItself(t *testing.T) {
 		host, port, _ := net.SplitHostPort(server.Addr)
 		c := server.Client(t)
 		c.Must(t, "SET", "k", "v")
-		r, err := c.Do("MIGRATE", host, port, "k", "1", "100")
+		r, err := c.Do("MIGRATE", host, port, "k", "1", "1000") // the timeout also applies to connecting
 		if err != nil || string(r.Text) != "IOERR error or timeout reading to target instance" {
 			t.Errorf("%s: %s, %v", bin.Name, r, err)
 		}

@@ -193,9 +193,9 @@ func TestLibrariesLoadInAnyDialect(t *testing.T) {
 		return "#!lua name=l\nif " + condition + " then redis.register_function('f', function() return 1 end) end"
 	}
 	g.Must(t, "CONFIG", "SET", "compatibility", "valkey")
-	g.Must(t, "FUNCTION", "LOAD", library("true"))
+	g.Must(t, "FUNCTION", "LOAD", "REPLACE", library("true"))
 	g.Must(t, "FUNCTION", "FLUSH") // creates an interpreter for the new dialect
-	g.Must(t, "FUNCTION", "LOAD", library("server.SERVER_NAME"))
+	g.Must(t, "FUNCTION", "LOAD", "REPLACE", library("server.SERVER_NAME"))
 	snapshotAll(t, g)
 	restartAll(t, g)
 	g.Must(t, "FCALL", "f", "0")

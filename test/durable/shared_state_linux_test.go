@@ -94,8 +94,8 @@ func TestStateSurvivesRestartsAndLostDisks(t *testing.T) {
 		awaitOnAll(t, g, "gE", "CONFIG GET notify-keyspace-events")
 		awaitOnAll(t, g, "40", "CONFIG GET array-sparse-kmin")
 		awaitOnAll(t, g, "3", "CONFIG GET search-default-dialect")
-		oracle.Eventually(t, "the nodes are verified", func() bool {
-			return strings.Count(g.Must(t, "RAFT", "VERIFY").String(), `"same"`) == 2
+		verifyUntil(t, g, "the nodes are verified", func(v grouptest.Verdicts) bool {
+			return len(v) == len(g.Nodes) && v.AreSame()
 		})
 	}
 	check()
@@ -168,7 +168,8 @@ func TestUncommittedStateIsRolledBack(t *testing.T) {
 func TestStateStaysInTheGroup(t *testing.T) {
 	t.Parallel()
 	g := grouptest.Start(t, grouptest.Options{
-		ElectionTimeout: time.Second, Args: []string{"--rdbcompression", "no", "--repl-diskless-sync-delay", "0"},
+		ElectionTimeout: grouptest.SteadyTimeout,
+		Args:            []string{"--rdbcompression", "no", "--repl-diskless-sync-delay", "0"},
 	})
 	g.Must(t, "ACL", "SETUSER", "confidential1")
 	g.AwaitHealthy(t)

@@ -11,6 +11,7 @@ import (
 	"os"
 	"strconv"
 	"strings"
+	"syscall"
 	"testing"
 	"time"
 
@@ -142,8 +143,17 @@ func TestScriptContinuesAfterBackgroundQuery(t *testing.T) {
 	}
 }
 
+// runScript sends commands and closes its side of the connection. TCP_CORK makes the last bytes wait for the FIN,
+// because a delay between the two would look as if the client had given up.
 func runScript(t *testing.T, c *oracle.Client, commands []byte) {
 	t.Helper()
+	raw, err := c.Conn.(*net.TCPConn).SyscallConn()
+	if err == nil {
+		raw.Control(func(fd uintptr) { err = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, syscall.TCP_CORK, 1) })
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
 	if err := c.Write(commands); err != nil {
 		t.Fatal(err)
 	}

@@ -55,11 +55,8 @@ func testHalfClose(t *testing.T, c, admin *oracle.Client) {
 	if got := c.Must(t, "GET", "large"); string(got.Text) != value {
 		t.Fatalf("got %d bytes that differ from the value", len(got.Text))
 	}
-	send(t, c, "SET k last")
-	send(t, c, "BLPOP empty 0")
-	if err := c.Conn.(interface{ CloseWrite() error }).CloseWrite(); err != nil {
-		t.Fatal(err)
-	}
+	script := oracle.AppendCommand(nil, "SET", "k", "last")
+	runScript(t, c, oracle.AppendCommand(script, "BLPOP", "empty", "0"))
 	wantNext(t, c, "OK")
 	wantClosed(t, c)
 	want(t, admin, "INFO clients", "blocked_clients:0")

@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"vermilion/internal/net/relay"
 	"vermilion/internal/testutil/oracletest"
@@ -25,7 +24,7 @@ func testQueuesThroughMaintenance(t *testing.T, dir string) {
 	ruby, sidekiq := oracletest.Program(t, "ruby"), oracletest.Program(t, "sidekiq")
 	// Sidekiq loses a job if the reply to its BRPOP is lost, as it may be in an unplanned failover. The timeout is
 	// therefore long enough for a busy machine.
-	g := grouptest.Start(t, grouptest.Options{ClientPorts: true, ElectionTimeout: time.Second})
+	g := grouptest.Start(t, grouptest.Options{ClientPorts: true, ElectionTimeout: grouptest.SteadyTimeout})
 	lb := startBalancer(t, g.Nodes)
 	start := func(name, program string, args ...string) *report {
 		cmd := exec.Command(program, args...)

@@ -98,7 +98,7 @@ func TestCluster(t *testing.T) {
 			pair[0], pair[1] = pair[1], pair[0]
 		}
 		time.Sleep(upTo(rng, 100*time.Millisecond))
-		paused := pause(t, pair[0].PID(), func() {
+		paused := pause(t, pair[0].Server, func() {
 			if i%4 == 3 { // a shorter pause, which may or may not trigger a failover
 				time.Sleep(time.Second + upTo(rng, 1200*time.Millisecond))
 				return

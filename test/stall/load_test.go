@@ -8,7 +8,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -148,14 +147,12 @@ func (l *load) lost(c *oracle.Client, paused time.Time) (n losses) {
 	return n
 }
 
-// pause suspends a process until f returns.
-func pause(t *testing.T, pid int, f func()) (since time.Time) {
+// pause suspends a process until f returns. It returns a time at which the process had just stopped.
+func pause(t *testing.T, s *oracle.Server, f func()) (since time.Time) {
 	t.Helper()
+	defer s.Resume()
+	s.Pause(t)
 	since = time.Now()
-	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	defer func() { _ = syscall.Kill(pid, syscall.SIGCONT) }()
 	f()
 	return since
 }

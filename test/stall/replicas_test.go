@@ -26,7 +26,7 @@ func TestReplicasNeeded(t *testing.T) {
 		oracle.Eventually(t, "a good replica", func() bool { return c.Info(t, "min_slaves_good_slaves") == "1" })
 		goes := i%2 == 0
 		var clients []*oracle.Client
-		pause(t, master.PID(), func() {
+		pause(t, master, func() {
 			time.Sleep(1200 * time.Millisecond) // the server does not treat shorter pauses as stalls
 			if goes {
 				replica.Kill()

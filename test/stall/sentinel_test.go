@@ -116,7 +116,7 @@ func TestSentinel(t *testing.T) {
 	for i := range pauses {
 		old := present.Load()
 		time.Sleep(upTo(rng, 100*time.Millisecond))
-		paused := pause(t, old.PID(), func() {
+		paused := pause(t, old, func() {
 			oracle.Eventually(t, "a successor", func() bool {
 				return slices.ContainsFunc(g.servers, func(s *oracle.Server) bool { return s != old && g.follow(s, 1) })
 			})

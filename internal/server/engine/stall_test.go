@@ -27,7 +27,8 @@ func TestStallsAndClockStepsAreDetected(t *testing.T) {
 		var still, set time.Duration
 		e.Hooks.AfterStall = append(e.Hooks.AfterStall, func(_ *keyspace.Worker, by time.Duration) { still += by })
 		e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, func(by time.Duration) { set += by })
-		e.lastStallCheck.Store(int64(time.Since(e.Lifecycle.Started) - tt.still))
+		began := time.Now()
+		e.lastStallCheck.Store(int64(began.Sub(e.Lifecycle.Started) - tt.still))
 		e.clockSteps = -tt.set
 		var threads sync.WaitGroup
 		for range 8 {
@@ -36,7 +37,11 @@ func TestStallsAndClockStepsAreDetected(t *testing.T) {
 				w.Enter()
 				defer w.Leave()
 				e.DetectStall(w)
-				if still.Round(time.Second) != tt.wantStill || set.Round(time.Second) != tt.wantSet {
+				precision := time.Second
+				if time.Since(began) >= stallThreshold/2 { // a real stall has added to the simulated one
+					precision = time.Minute
+				}
+				if still.Round(precision) != tt.wantStill || set.Round(time.Second) != tt.wantSet {
 					t.Errorf("%+v: got notifications for %v and %v", tt, still, set)
 				}
 			})

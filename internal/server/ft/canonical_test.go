@@ -52,7 +52,7 @@ func TestDefinitionsKeepTheirMeaning(t *testing.T) {
 			t.Errorf("before the restart: %q, want %q", got, want)
 		}
 		definitions := ft.Definitions(legacy.Engine)
-		legacy.Stop()
+		legacy.StopAfterAOFWrite()
 		disk.Kill()
 		ts := servertest.StartWithAOF(t, disk, func(cfg *config.Config) { cfg.SearchMinStemLen = 5 })
 		if got := answers(ts.Dial()); !slices.Equal(got, want) {
@@ -100,7 +100,7 @@ func TestOldAppendOnlyFile(t *testing.T) {
 		}
 	})
 	legacy.Dial().Want("hset b v 01", "1")
-	legacy.Stop()
+	legacy.StopAfterAOFWrite()
 	disk.Kill()
 	ts := servertest.StartWithAOF(t, disk, func(cfg *config.Config) {
 		cfg.PropagationErrorBehavior = config.PropagationPanic

@@ -33,7 +33,7 @@ func TestDropIncompleteIndexWithDocuments(t *testing.T) {
 	wantOK(c, "debug reload|ft.dropindex i dd")
 	release()
 	c.Want("exists d:1", "0")
-	ts.Stop()
+	ts.StopAfterAOFWrite()
 	disk.Kill()
 	c = servertest.StartWithAOF(t, disk).Dial()
 	c.Want("exists d:1", "0")
@@ -49,7 +49,7 @@ func TestTemporaryIndexDeletesDocuments(t *testing.T) {
 	c.Await("the index has expired", func() bool { return len(c.Do("ft._list").Elems) == 1 })
 	c.Want("exists a:1 b:1", "1")
 	wantOK(c, "ft.dropindex b")
-	ts.Stop()
+	ts.StopAfterAOFWrite()
 	disk.Kill()
 	c = servertest.StartWithAOF(t, disk).Dial()
 	c.Want("ft._list", "*[]")
@@ -156,7 +156,7 @@ func TestInternalNamesInLog(t *testing.T) {
 		}
 	})
 	ts.Dial().Want("hset d t oak", "1")
-	ts.Stop()
+	ts.StopAfterAOFWrite()
 	disk.Kill()
 	if got := found(servertest.StartWithAOF(t, disk).Dial(), "a", "oak"); got != "d" {
 		t.Errorf("found %q", got)

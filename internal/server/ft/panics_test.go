@@ -97,7 +97,7 @@ func TestPanicFailsOneIndex(t *testing.T) {
 		if remedy == "restart" {
 			c.Line("bgrewriteaof")
 			c.AwaitField("aof_rewrite_in_progress", "0")
-			ts.Stop()
+			ts.StopAfterAOFWrite()
 			disk.Kill()
 			c = servertest.StartWithAOF(t, disk).Dial()
 		} else {

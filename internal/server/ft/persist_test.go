@@ -126,7 +126,7 @@ func TestSegmentsSurviveRestart(t *testing.T) {
 	c.AwaitField("aof_rewrite_in_progress", "0")
 	c.Want("hset 1 t other", "0")
 	c.Want("del 2", "1")
-	ts.Stop()
+	ts.StopAfterAOFWrite()
 	c = servertest.StartWithAOF(t, disk, func(cfg *config.Config) { cfg.SearchTimeout = 0 }).Dial()
 	for query, want := range map[string]int{"alike": 997, "other": 1, "w1": 0, "w2": 0, "w3": 1, "@n:[1,10]": 9} {
 		c.Want("ft.search i "+query+" limit 0 0 dialect 2", fmt.Sprintf("*[:%d ]", want))
@@ -153,7 +153,7 @@ func TestGraphWithChangedVectors(t *testing.T) {
 		c.Want(fmt.Sprint("del d:", i), "1")
 	}
 	before := nearest(c, "flat")
-	ts.Stop()
+	ts.StopAfterAOFWrite()
 	c = servertest.StartWithAOF(t, disk).Dial()
 	if n := missed(before, nearest(c, "i")); n > len(before)/10 {
 		t.Errorf("%d of %d nearest vectors were not found", n, len(before))

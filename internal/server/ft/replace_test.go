@@ -174,7 +174,7 @@ func TestReplaceSurvivesCrash(t *testing.T) {
 			c.Line(before)
 			c.AwaitField("aof_rewrite_in_progress", "0")
 		}
-		legacy.Stop()
+		legacy.StopAfterAOFWrite()
 		disk.Kill()
 		c = servertest.StartWithAOF(t, disk).Dial()
 		if got := found(c, "a", "@m:[7 7]"); got != "d:7" {

@@ -70,7 +70,7 @@ func TestSkippedKeysStaySkippedAfterRestart(t *testing.T) {
 			wantOK(c, skippingIndex+"|"+test.before)
 			c.AwaitField("aof_rewrite_in_progress", "0")
 			wantOK(c, "hset later n 2|"+test.after)
-			ts.Stop()
+			ts.StopAfterAOFWrite()
 			disk.Kill()
 			wantFound(servertest.StartWithAOF(t, disk).Dial(), "i", test.want)
 		})

@@ -105,7 +105,7 @@ func TestIndexesSurviveCrash(t *testing.T) {
 			}
 			c.Want("ft.dropindex gone", "OK")
 			c.Want("hset d:2 n 5", "1")
-			legacy.Stop()
+			legacy.StopAfterAOFWrite()
 			disk.Kill()
 			c = servertest.StartWithAOF(t, disk).Dial()
 			if list := c.Do("ft._list"); len(list.Elems) != 1 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"io"
 	"net"
+	"sync"
 	"testing"
 	"time"
 
@@ -75,19 +76,19 @@ func TestLinkWaitsForLivePeer(t *testing.T) {
 		_, _ = io.WriteString(conn, "+PONG\r\n")
 		_, _ = io.Copy(io.Discard, conn)
 	}), time.Minute)
-	l.Timeout = time.Millisecond
-	there := true
-	l.PeerAlive = func() bool {
-		if there {
-			close(asked)
-		}
-		was := there
-		there = false
-		return was
+	if err := l.Send(ping); err != nil { // the short timeout would apply to this write too
+		t.Fatal(err)
 	}
-	if v, err := l.Do(ping); err != nil || v.Str != "PONG" {
+	l.Timeout = time.Millisecond
+	there, answer := true, sync.OnceFunc(func() { close(asked) })
+	l.PeerAlive = func() bool {
+		answer()
+		return there
+	}
+	if v, err := l.Receive(); err != nil || v.Str != "PONG" {
 		t.Errorf("while the peer is alive: got %s, %v; want PONG", v, err)
 	}
+	there = false
 	if _, err := l.Do(ping); !IsTimeout(err) {
 		t.Errorf("after the peer died: got %v, want a timeout", err)
 	}

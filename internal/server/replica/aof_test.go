@@ -38,7 +38,7 @@ func TestAOFAfterPromotion(t *testing.T) {
 	c.AwaitField("aof_last_bgrewrite_status", "ok")
 	c.Want("set new 1", "OK")
 	want := c.Digest()
-	ts.Stop()
+	ts.StopAfterAOFWrite()
 	disk.Kill()
 	if got := servertest.StartWithAOF(t, disk).Dial().Digest(); got != want {
 		t.Errorf("%s after the restart, %s before", got, want)

@@ -241,9 +241,7 @@ func TestStream(t *testing.T) {
 		t.Errorf("unexpected reply to ROLE: %s", v)
 	}
 	c.Want("replicaof no one", "OK")
-	if !l.Closed() {
-		t.Error("the link to the master is still open after the role change")
-	}
+	c.Await("the end of the link to the master", l.Closed) // acknowledgments may come first
 	c.Want("set a 5", "OK")
 }
 

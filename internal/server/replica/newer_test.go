@@ -60,7 +60,7 @@ func TestMeaningDependsOnVersionOfMaster(t *testing.T) {
 		c.Want("CMS.QUERY sketch a", test.count)
 		c.AwaitField("unexpected_error_replies", test.errors)
 		want := c.Digest()
-		ts.Stop()
+		ts.StopAfterAOFWrite()
 		if got := servertest.StartWithAOF(t, disk).Dial().Digest(); got != want {
 			t.Errorf("%s: %s after the restart, %s before", test.version, got, want)
 		}

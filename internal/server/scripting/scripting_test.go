@@ -432,7 +432,7 @@ func TestFunctionsArePersisted(t *testing.T) {
 			c.Line(line)
 		}
 		c.AwaitField("aof_rewrite_in_progress", "0")
-		ts.Stop()
+		ts.StopAfterAOFWrite()
 		disk.Kill()
 		c = servertest.StartWithAOF(t, disk).Dial()
 		if f, g := c.Line("FCALL f 0"), c.Line("FCALL g 0"); f.Int != 5 || !g.IsError() {

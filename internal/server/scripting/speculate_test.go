@@ -50,7 +50,8 @@ func loadFunction(c *servertest.Client, prelude, body string) {
 // TestGateClosures checks which scripts close the gate, both with EVAL and as functions.
 func TestGateClosures(t *testing.T) {
 	var gate gateCounter
-	c := servertest.Start(t, 2, gate.install).Dial()
+	// A script also closes the gate if the cron holds a stripe that it needs.
+	c := servertest.Start(t, 2, gate.install, servertest.PauseCron).Dial()
 	c.Do("EVAL", "for i = 1, 5000 do redis.call('zadd', KEYS[1], i, i) end", "1", "large")
 	for _, test := range []struct {
 		name, key, code string
@@ -96,7 +97,7 @@ func TestGateClosures(t *testing.T) {
 // rollbackTrace runs scripts that are abandoned after they have written, and returns everything that can be observed.
 func rollbackTrace(t *testing.T, gate *gateCounter) string {
 	var log bytes.Buffer
-	ts := servertest.Start(t, 1, gate.install, func(s *server.Server) {
+	ts := servertest.Start(t, 1, gate.install, servertest.PauseCron, func(s *server.Server) {
 		s.Space.Hooks.Log = func(_ *keyspace.Worker, _ int, argv ...[]byte) { fmt.Fprintf(&log, "%s\n", argv) }
 	})
 	c, subscriber, waiter := ts.Dial(), ts.Dial(), ts.Dial()

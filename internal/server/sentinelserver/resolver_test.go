@@ -4,6 +4,10 @@ import "testing"
 
 func TestResolve(t *testing.T) {
 	var r resolver
+	if _, ok := r.resolve("localhost"); !ok && r.timedOutAt.IsZero() {
+		t.Error("the first lookup failed before its timeout")
+	}
+	<-r.entries["localhost"].answered
 	for range 2 {
 		if ip, ok := r.resolve("localhost"); !ok || ip != "127.0.0.1" {
 			t.Errorf("localhost is %q, %v", ip, ok)

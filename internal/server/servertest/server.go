@@ -26,6 +26,17 @@ type Server struct {
 // Stop stops the server. It may be called more than once.
 func (ts *Server) Stop() { ts.stopOnce.Do(ts.Server.Stop) }
 
+// StopAfterAOFWrite stops the server once all changes are in its append-only file. Stop alone may lose the last ones,
+// because with appendfsync everysec a running sync postpones writes, but not replies.
+func (ts *Server) StopAfterAOFWrite() {
+	ts.T.Helper()
+	ts.Dial().AwaitField("aof_buffer_length", "0")
+	ts.Stop()
+}
+
+// PauseCron is a prepare function that acts like DEBUG PAUSE-CRON 1. The command would not end a cycle that has begun.
+func PauseCron(s *server.Server) { s.Debug.PauseCron.Store(true) }
+
 // Start starts a server with the given number of event loops. The prepare functions run just before it starts.
 func Start(t testing.TB, loops int, prepare ...func(*server.Server)) *Server {
 	t.Helper()

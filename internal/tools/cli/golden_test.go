@@ -150,11 +150,13 @@ func (s *oracleServer) run(tb testing.TB, bin, script string) transcript {
 	script = strings.NewReplacer("mask ", "", "out ", "").Replace(script)
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
-	command := exec.CommandContext(ctx, "sh", "-c", `R() { redis-cli -s $S "$@"; }; T() { FAKETTY=1 redis-cli -s $S "$@"; }; `+script)
+	const functions = `R() { redis-cli -s $S "$@"; }; T() { FAKETTY=1 redis-cli -s $S "$@"; }; ` +
+		`W() { while [ -d $D ] && [ ! -s $1 ]; do sleep 0.01; done; }; `
+	command := exec.CommandContext(ctx, "sh", "-c", functions+script)
 	dir := tb.TempDir()
 	command.Env = append(os.Environ(), "PATH="+bin+":"+os.Getenv("PATH"), "S="+s.socket, "P="+s.port, "D="+dir,
 		"TERM=dumb", "HOME="+dir, noRaceDelay)
-	command.WaitDelay = time.Second
+	command.WaitDelay = 30 * time.Second
 	var stdout, stderr bytes.Buffer
 	command.Stdout, command.Stderr = &stdout, &stderr
 	command.Run() // the exit status is checked by the caller

@@ -29,7 +29,7 @@ func TestDualChannel(t *testing.T) {
 			master := start(t, oracle.Named(t, c.master), args...)
 			m := master.Client(t)
 			m.Must(t, "DEBUG", "POPULATE", "2000", "many", "100")
-			m.Must(t, "CONFIG", "SET", "rdb-key-save-delay", "300")
+			m.Must(t, "CONFIG", "SET", "rdb-key-save-delay", "1500") // 3 s, in which the test must see the snapshot
 			m.Must(t, "ACL", "SETUSER", "replica", "on", ">secret", "+ping", "+replconf", "+psync", "+sync")
 			replica := start(t, oracle.Named(t, c.replica),
 				append([]string{"--masteruser", "replica", "--masterauth", "secret"}, c.args...)...)
@@ -57,8 +57,9 @@ func TestDualChannel(t *testing.T) {
 					if scene[0] == "last" {
 						one = list[len(list)-1]
 					}
+					id, _, _ := strings.Cut(one, " ")
 					// The connection may already be closed.
-					_, _ = m.Do("CLIENT", "KILL", "ID", strings.TrimPrefix(strings.Fields(one)[0], "id="))
+					_, _ = m.Do("CLIENT", "KILL", "ID", strings.TrimPrefix(id, "id="))
 				}
 			}
 			m.Must(t, "CONFIG", "SET", "rdb-key-save-delay", "0")

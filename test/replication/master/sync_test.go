@@ -39,12 +39,13 @@ func TestSharedSnapshotFile(t *testing.T) {
 // One of two replicas that share a snapshot hangs. It is dropped, and the other replica completes its synchronization.
 func TestStuckReplica(t *testing.T) {
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync-delay", "1000", "--repl-diskless-sync-max-replicas", "2", "--repl-timeout", "2",
-		"--rdbcompression", "no", "--rdb-key-save-delay", "100")
+		"--rdbcompression", "no", "--rdb-key-save-delay", "10000")
 	m := master.Client(t)
 	m.Must(t, "DEBUG", "POPULATE", "3000", "k", "10000")
 	hangs, works := replicaOf(t, master), replicaOf(t, master)
 	logged(t, master, "Background RDB transfer started")
 	stop(t, hangs)
+	m.Must(t, "CONFIG", "SET", "rdb-key-save-delay", "0") // only now may the transfer finish
 	logged(t, master, "Disconnecting timedout replica (full sync)")
 	logged(t, master, "1 replicas still up")
 	sameData(t, m, works.Client(t))

@@ -80,7 +80,7 @@ func TestRestart(t *testing.T) {
 // TestSwitch points the replica at a promoted replica of the same master.
 func TestSwitch(t *testing.T) {
 	t.Parallel()
-	old := startMaster(t)
+	old := startMaster(t, "--repl-ping-replica-period", "3600") // a ping could put the replica ahead of next
 	next := startMaster(t, "--replicaof", address(t, old))
 	linked(t, next)
 	replica := startReplica(t, old)

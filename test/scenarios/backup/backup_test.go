@@ -32,11 +32,11 @@ var saveMethods = []saveMethod{
 			t.Errorf("LASTSAVE goes from %s to %s", before, after)
 		}
 	}},
-	{"rule", "1 10", func(t *testing.T, s *oracle.Server, c *oracle.Client) {
+	{"rule", "1 1", func(t *testing.T, s *oracle.Server, c *oracle.Client) {
 		waitInfo(t, c, "rdb_changes_since_last_save:0")
-		if !strings.Contains(s.Log.String(), " changes in 1 seconds. Saving...") {
-			t.Errorf("no word of the rule:\n%s", s.Log.Tail())
-		}
+		oracle.Eventually(t, "the log names the rule", func() bool {
+			return strings.Contains(s.Log.String(), " changes in 1 seconds. Saving...")
+		})
 	}},
 	{"shutdown-by-rule", "3600 1", func(t *testing.T, s *oracle.Server, c *oracle.Client) { shutdown(t, s, c, "SHUTDOWN") }},
 	{"shutdown-save-now", "", func(t *testing.T, s *oracle.Server, c *oracle.Client) {

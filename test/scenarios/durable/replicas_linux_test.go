@@ -54,7 +54,9 @@ func TestOrdinaryReplicas(t *testing.T) {
 // A backup receives only committed writes, and is not a replica or a follower for WAIT.
 func TestBackupOfLeader(t *testing.T) {
 	t.Parallel()
-	g := grouptest.Start(t, grouptest.Options{Relayed: true, Args: noSyncDelay})
+	g := grouptest.Start(t, grouptest.Options{
+		Relayed: true, Args: noSyncDelay, ElectionTimeout: grouptest.SteadyTimeout,
+	})
 	leader := g.AwaitHealthy(t)
 	backup := leader.Client(t)
 	backup.Must(t, "REPLCONF", "capa", "backup")

@@ -238,11 +238,14 @@ func (g *group) checkScripts(old, master *process) {
 					want = " start 127.0.0.1 " + old.port + " 127.0.0.1 " + master.port + "\n"
 				}
 				oracle.Eventually(g.t, w[1]+" is called", func() bool { return strings.Contains(text(), want) })
+				if w[1] == "notification-script" { // the scripts run concurrently, so they finish in any order
+					down := "+sdown master mymaster 127.0.0.1 " + old.port + "\n"
+					oracle.Eventually(g.t, "a notification of "+down, func() bool {
+						return strings.Contains(text(), down)
+					})
+				}
 				calls[w[1]] = text()
 			}
-		}
-		if down := "+sdown master mymaster 127.0.0.1 " + old.port + "\n"; !strings.Contains(calls["notification-script"], down) {
-			g.t.Errorf("no %q among the notifications:\n%s", down, calls["notification-script"])
 		}
 		if strings.Contains(calls["client-reconfig-script"], "mymaster leader start") {
 			leaders++

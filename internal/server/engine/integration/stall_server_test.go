@@ -50,9 +50,10 @@ func TestReplyAfterStall(t *testing.T) {
 		t.Skip("takes seconds")
 	}
 	for _, replaced := range []bool{false, true} {
+		var armed atomic.Bool // a real stall during the setup must not replace the node
 		ts := servertest.StartNode(t, 1, func(srv *server.Server) {
 			srv.Hooks.AfterStall = append(srv.Hooks.AfterStall, func(w *keyspace.Worker, _ time.Duration) {
-				srv.ChangeSlots(w, func(m *engine.SlotMap) { m.Down = replaced })
+				srv.ChangeSlots(w, func(m *engine.SlotMap) { m.Down = armed.Load() })
 			})
 		})
 		c := ts.Dial()
@@ -60,6 +61,7 @@ func TestReplyAfterStall(t *testing.T) {
 		c.Want("set k 0", "OK")
 		turn := resp.AppendCommand(nil, "SET", "k", "1")
 		turn = resp.AppendCommand(turn, "DEBUG", "SLEEP", "1.2") // simulates a stall
+		armed.Store(replaced)
 		if _, err := c.Conn.Write(turn); err != nil {
 			t.Fatal(err)
 		}

@@ -1,12 +1,15 @@
 package integration_test
 
 import (
+	"context"
 	"os"
 	"strings"
 	"testing"
 
 	"vermilion/internal/server/servertest"
 )
+
+func blockLoop(ctx context.Context) { <-ctx.Done() }
 
 func TestWatchdogReportsStuckLoops(t *testing.T) {
 	ts := servertest.Start(t, 2)
@@ -15,14 +18,17 @@ func TestWatchdogReportsStuckLoops(t *testing.T) {
 	if got := servertest.Flat(c.Line("config get watchdog-period")); got != "*[$watchdog-period $200 ]" {
 		t.Errorf("period: %s", got)
 	}
-	c.Want("debug sleep 1", "OK")
-	log, err := os.ReadFile(ts.LogFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := string(log)
-	if n := strings.Count(text, "--- WATCHDOG TIMER EXPIRED ---"); n == 0 || !strings.Contains(text, "admin.debugSleep") {
-		t.Errorf("%d reports: %s", n, text)
-	}
+	stuck, resume := context.WithCancel(t.Context())
+	defer resume()
+	ts.Loops[0].Post(func() { blockLoop(stuck) })
+	c.Await("a report with the stack of the loop", func() bool {
+		log, err := os.ReadFile(ts.LogFile)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, report, _ := strings.Cut(string(log), "--- WATCHDOG TIMER EXPIRED ---")
+		return strings.Contains(report, ".blockLoop(")
+	})
+	resume()
 	c.Want("config set watchdog-period 0", "OK")
 }

@@ -127,9 +127,8 @@ func TestTimeOverMaxmemory(t *testing.T) {
 }
 
 func TestStalePercent(t *testing.T) {
-	ts := servertest.Start(t, 2)
+	ts := servertest.Start(t, 2, servertest.PauseCron)
 	c := ts.Dial()
-	c.Want("debug pause-cron 1", "OK")
 	for i := range 3 {
 		c.Want("set gone"+strconv.Itoa(i)+" v px 1", "OK")
 	}

@@ -202,9 +202,9 @@ func TestMetricsManyConnections(t *testing.T) {
 		}
 		silent = append(silent, conn)
 	}
-	served := func() int {
+	served := func() int { // does not count goroutines that have closed their connection, but not yet ended
 		stacks := make([]byte, 4<<20)
-		return strings.Count(string(stacks[:runtime.Stack(stacks, true)]), "http.(*conn).serve(")
+		return strings.Count(string(stacks[:runtime.Stack(stacks, true)]), "http.(*conn).readRequest(")
 	}
 	n := served()
 	for ; n < share; n = served() {

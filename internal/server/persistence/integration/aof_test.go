@@ -48,10 +48,13 @@ func TestResetDelayedSyncs(t *testing.T) {
 // log stays open, but receives no more writes.
 func afterRestart(t *testing.T, disk *faulty.FS, old *servertest.Server) string {
 	t.Helper()
-	old.Stop()
+	old.StopAfterAOFWrite()
 	disk.Kill()
 	return servertest.StartWithAOF(t, disk).Dial().Digest()
 }
+
+// withoutSyncs makes every write precede its reply. A running sync would postpone the write.
+func withoutSyncs(cfg *config.Config) { cfg.Appendfsync = config.FsyncNo }
 
 // TestLogReplaysToTheSameData checks that every write is in the AOF by the time its reply arrives.
 func TestLogReplaysToTheSameData(t *testing.T) {
@@ -67,7 +70,7 @@ func TestLogReplaysToTheSameData(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			disk := faulty.New(1)
-			ts := servertest.StartWithAOF(t, disk)
+			ts := servertest.StartWithAOF(t, disk, withoutSyncs)
 			c := ts.Dial()
 			if test.name == "values of any size" { // DEBUG POPULATE is not logged
 				c.Line("config set appendonly no")
@@ -82,7 +85,9 @@ func TestLogReplaysToTheSameData(t *testing.T) {
 			c.AwaitField("aof_rewrite_in_progress", "0")
 			c.Line("exists a b c d")
 			want := c.Digest()
-			if got := afterRestart(t, disk, ts); got != want {
+			ts.Stop()
+			disk.Kill()
+			if got := servertest.StartWithAOF(t, disk).Dial().Digest(); got != want {
 				t.Errorf("%s after the restart, %s before", got, want)
 			}
 		})
@@ -188,7 +193,7 @@ func TestAlwaysRepliesAfterTheSync(t *testing.T) {
 // TestLogOnFailingDisk checks that writes are refused while the AOF cannot be written, and accepted again afterward.
 func TestLogOnFailingDisk(t *testing.T) {
 	disk := faulty.New(1)
-	ts := servertest.StartWithAOF(t, disk)
+	ts := servertest.StartWithAOF(t, disk, withoutSyncs)
 	c := ts.Dial()
 	c.Want("set a 1", "OK")
 	var fail atomic.Bool

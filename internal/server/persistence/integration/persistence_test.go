@@ -458,7 +458,7 @@ func turnOffWhileLoading(t *testing.T, before bool) {
 	for i := range 300 {
 		c.Want(fmt.Sprintf("set key:%d x", i), "OK")
 	}
-	ts.Stop()
+	ts.StopAfterAOFWrite()
 	ts = servertest.StartEmpty(t, 1, func(cfg *config.Config) {
 		cfg.Appendonly, cfg.KeyLoadDelay = true, 1_000_000
 		cfg.Host.Getwd = func() (string, error) { return "/", nil }

@@ -115,7 +115,7 @@ func TestPreloadOwnLog(t *testing.T) {
 	ts := servertest.StartWithAOF(t, disk)
 	ts.Dial().Want("set a 1", "OK")
 	for _, want := range []string{"2", "3"} {
-		ts.Stop()
+		ts.StopAfterAOFWrite()
 		ts = servertest.StartWithAOF(t, disk, preloading("aof:/appendonlydir/appendonly.aof.manifest", true))
 		ts.Dial().Want("incr a", want)
 	}
@@ -129,7 +129,7 @@ func TestPreloadFails(t *testing.T) {
 	disk := faulty.New(1)
 	ts := servertest.StartWithAOF(t, disk)
 	ts.Dial().Want("set a 1", "OK")
-	ts.Stop()
+	ts.StopAfterAOFWrite()
 	writeFile(t, disk, "/old", "empty.aof", "")
 	writeFile(t, disk, "/old", "lost.manifest", "file gone.rdb seq 1 type b\n")
 	writeFile(t, disk, "/old", "damaged.aof", "nonsense")
@@ -234,7 +234,7 @@ func TestPreloadAgain(t *testing.T) {
 			}
 			for _, want := range []string{"2", "3", "4"} {
 				c.Want("incr a", want)
-				ts.Stop()
+				ts.StopAfterAOFWrite()
 				disk.Kill()
 				ts = servertest.StartWithAOF(t, disk, preloading(sealed, true))
 				c = ts.Dial()

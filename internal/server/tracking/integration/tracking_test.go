@@ -240,9 +240,8 @@ func TestTrackingTableLimit(t *testing.T) {
 
 // TestEvictedKeysAreInvalidated checks that invalidations precede the reply of the command that caused the eviction.
 func TestEvictedKeysAreInvalidated(t *testing.T) {
-	ts := servertest.Start(t, 1)
+	ts := servertest.Start(t, 1, servertest.PauseCron)
 	c := dialCaching(ts, "")
-	c.Do("DEBUG", "PAUSE-CRON", "1")
 	c.Do("SET", "k", "1")
 	c.Do("CONFIG", "SET", "maxmemory", "1")
 	c.Do("GET", "k")
