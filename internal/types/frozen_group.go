@@ -48,7 +48,10 @@ type pendingScan struct {
 func newFrozenGroup(a *arena.Arena, r arena.Ref) *frozenGroup {
 	b := groupAt(a, r)
 	g := &frozenGroup{ref: r, consumerIndex: map[arena.Ref]int{}, excluded: map[StreamID]struct{}{}}
-	g.info = GroupInfo{append([]byte(nil), nameAt(a, r, groupNameAt)...), b.lastID, b.entriesRead, b.pending.Len()}
+	g.info = GroupInfo{
+		Name: append([]byte(nil), nameAt(a, r, groupNameAt)...), Last: b.lastID, EntriesRead: b.entriesRead,
+		Pending: b.pending.Len(),
+	}
 	g.numReleased = g.info.Pending
 	b.consumers.Walk(a, func(it tree.Item) bool {
 		c := consumerAt(a, it.Ref)

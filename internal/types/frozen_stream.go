@@ -35,8 +35,9 @@ type StreamVisitor interface {
 type GroupInfo struct {
 	Name        []byte
 	Last        StreamID
-	EntriesRead int64
-	Pending     int // number of pending entries
+	EntriesRead int64 // at most StreamInfo.Added
+	ExcessRead  int64 // by how much the counter exceeds that
+	Pending     int   // number of pending entries
 }
 
 // ConsumerInfo is the state of a consumer at the time of the freeze.
@@ -72,7 +73,9 @@ func newFrozenStream(a *arena.Arena, root arena.Ref) *frozenStream {
 		g := newFrozenGroup(a, it.Ref)
 		// Redis rejects files in which a group's entries-read exceeds the stream's entries-added. That can happen after
 		// XSETID has lowered entries-added.
-		g.info.EntriesRead = min(g.info.EntriesRead, int64(b.Added))
+		if added := int64(b.Added); g.info.EntriesRead > added {
+			g.info.EntriesRead, g.info.ExcessRead = added, g.info.EntriesRead-added
+		}
 		s.groups = append(s.groups, g)
 		return true
 	})

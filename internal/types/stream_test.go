@@ -29,7 +29,8 @@ func visitViaAccessors(s Stream, r *reader) {
 	}
 	r.StreamInfo(s.Info(), s.Groups())
 	s.EachGroup(func(g Group) {
-		r.StreamGroup(GroupInfo{g.Name(), g.Last(), min(g.EntriesRead(), int64(s.Info().Added)), g.Len()})
+		read := min(g.EntriesRead(), int64(s.Info().Added))
+		r.StreamGroup(GroupInfo{g.Name(), g.Last(), read, g.EntriesRead() - read, g.Len()})
 		for it := g.PendingFrom(StreamID{}); it.Next(); {
 			r.StreamPending(Delivery{it.ID(), it.Delivered(), it.Count()})
 		}

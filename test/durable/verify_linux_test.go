@@ -201,3 +201,22 @@ func TestRepairReachesReplicas(t *testing.T) {
 	_, id, _ := strings.Cut(string(replicas[0].Must(t, "INFO", "replication").Text), "master_replid:")
 	awaitOnAll(t, g, id[:40], "INFO replication")
 }
+
+// A consumer group can have read more entries than were added, which an ordinary RDB file must not say.
+func TestSnapshotKeepsEntriesRead(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout})
+	g.Must(t, "EVAL", `redis.call('DEL', 's')
+		redis.call('XADD', 's', '1', 'f', 'v')
+		redis.call('XSETID', 's', '1', 'ENTRIESADDED', 5)
+		redis.call('XGROUP', 'CREATE', 's', 'g', '$', 'ENTRIESREAD', 5)
+		redis.call('XSETID', 's', '1', 'ENTRIESADDED', 1)`, "0")
+	g.AwaitSameDigest(t)
+	follower := g.Others(g.AwaitHealthy(t))[0]
+	follower.Client(t).Must(t, "RAFT", "SNAPSHOT")
+	restart(t, follower)
+	g.Must(t, "XADD", "s", "*", "f", "v")
+	if err := g.Verify(); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -26,6 +26,9 @@ type WriteOptions struct {
 	Version    int  // format version: VersionMin to Version, or VersionValkey; 0 means Version
 	Compress   bool // compress strings with LZF where that saves space, as with the setting "rdbcompression yes"
 	NoChecksum bool // write 0 instead of the checksum, as with the setting "rdbchecksum no"
+	// KeepEntriesRead writes the entries-read counter of a consumer group even if it exceeds the entries that were ever
+	// added. Redis rejects such a file, but a node of a Raft group would otherwise differ from the others after a load.
+	KeepEntriesRead bool
 }
 
 // Writer writes an RDB file or individual values. A file is written with these calls:
@@ -63,6 +66,9 @@ type Writer struct {
 	deferCompression bool
 	longStrings      []longString // strings in buf whose compression is deferred
 }
+
+// Options returns the options of w.
+func (w *Writer) Options() WriteOptions { return w.opt }
 
 // NewWriter returns a Writer that writes to out. If out is nil, all data stays in the Writer's buffer until Take is
 // called.

@@ -30,6 +30,9 @@ func (v valueWriter) lenID(id types.StreamID) {
 func (v valueWriter) StreamGroup(g types.GroupInfo) {
 	v.w.String(g.Name)
 	v.lenID(g.Last)
+	if v.w.Options().KeepEntriesRead {
+		g.EntriesRead += g.ExcessRead
+	}
 	v.w.Len(uint64(g.EntriesRead))
 	v.w.Len(uint64(g.Pending))
 }

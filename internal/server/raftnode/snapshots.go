@@ -66,7 +66,8 @@ func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) 
 	if g.state.Load().Defect != "" { // RAFT RECOVER has skipped commands, which replicas may have applied
 		g.verifier.Ledger.BeginEpoch()
 	}
-	options := rdb.WriteOptions{Version: rdb.Version} // compression would take most of the snapshot's CPU time
+	// Compression would take most of the snapshot's CPU time.
+	options := rdb.WriteOptions{Version: rdb.Version, KeepEntriesRead: true}
 	b := p.BeginRDB(w, options, g.Shared.SnapshotField())
 	b.IsUrgent = func() bool { return g.status.Load().SnapshotIsUrgent }
 	write = func(ctx context.Context) (raftgroup.SnapshotFile, error) { return g.writeSnapshot(ctx, b) }
