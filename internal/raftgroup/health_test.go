@@ -155,11 +155,17 @@ func TestLeaderWithoutLeaseIsReplaced(t *testing.T) {
 			slow.Latency += electionTimeout / 20
 			c.Run(electionTimeout / 2)
 		}
+		if seed%2 == 0 { // now and then, a lease arrives in time
+			slow.Every(4*electionTimeout, func() {
+				slow.Latency = electionTimeout / 4
+				slow.After(electionTimeout, func() { slow.Latency = electionTimeout / 2 })
+			})
+		}
 		isReplaced := func() bool {
 			m := c.leader()
 			return m != nil && m != slow && m.Now() < m.confirmed.Lease
 		}
-		if !c.runUntil(15, isReplaced) {
+		if !c.runUntil(30, isReplaced) {
 			t.Fatalf("no other node has taken over:\n%s", c.describe())
 		}
 		c.verify()

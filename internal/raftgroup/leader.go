@@ -39,8 +39,9 @@ type tenure struct {
 
 	confirmed Confirmation // what the dataset has to be told
 	reported  Confirmation // what it has been told
-	// ticksWithoutLease counts consecutive ticks. Unlike a duration, it does not include a pause of the process.
-	ticksWithoutLease int
+	// lapses rises while the leader lacks its lease at more than a third of the ticks. Unlike a duration, it does not
+	// include a pause of the process.
+	lapses int
 
 	unsent   Batch // the rest of a batch that spans several entries
 	inflight []proposal
@@ -240,16 +241,18 @@ func (n *Node) tickLeader() {
 	t := n.tenure
 	now := n.host.Now()
 	timeout := n.cfg.ElectionTimeout
-	t.ticksWithoutLease++
+	const lapseWeight = 2
 	if now < t.confirmed.Lease || !n.established() {
-		t.ticksWithoutLease = 0
+		t.lapses = max(t.lapses-1, 0)
+	} else {
+		t.lapses += lapseWeight
 	}
 	switch {
 	case n.diskIsStuck():
 		n.stepDown("its disk does not complete a write")
 	case len(t.inflight) != 0 && now-t.waitingSince > stallTimeouts*timeout:
 		n.stepDown("no majority stores its entries")
-	case t.ticksWithoutLease > stallTimeouts*TicksPerElection: // its heartbeats would prevent an election for ever
+	case t.lapses > lapseWeight*stallTimeouts*TicksPerElection: // its heartbeats would prevent an election for ever
 		n.stepDown("a round trip to a majority takes longer than the lease; if all links are that slow, " +
 			"raise raft-election-timeout on every node")
 	case n.datasetIsStuck() && n.bestSuccessor() != 0:
