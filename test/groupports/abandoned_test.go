@@ -124,18 +124,23 @@ func TestScriptsMayCloseTheirSide(t *testing.T) {
 	}
 }
 
+// Each query waits for the index, which SWAPDB rebuilds, and then runs in the background.
 func TestScriptContinuesAfterBackgroundQuery(t *testing.T) {
 	t.Parallel()
-	g, leader, follower := startSteady(t, grouptest.Options{})
+	g, leader, follower := startSteady(t, grouptest.Options{Args: []string{"--search-timeout", "0"}})
+	g.Must(t, "EVAL", "for i = 1, 2000 do redis.call('HSET', i, 'text', 'other') end", "0")
 	g.Must(t, "FT.CREATE", "index", "SCHEMA", "text", "TEXT")
 	longQuery := strings.Repeat("word ", 300)
 	for _, address := range []string{leader.Addr, leader.ProxyAddr, follower.ProxyAddr} {
-		const rounds = 10
-		round := oracle.AppendCommand(nil, "FT.SEARCH", "index", longQuery)
+		const rounds = 3
+		round := bytes.Repeat(oracle.AppendCommand(nil, "SWAPDB", "0", "1"), 2)
+		round = oracle.AppendCommand(round, "FT.SEARCH", "index", longQuery)
 		round = oracle.AppendCommand(round, "INCR", address)
 		c := dial(t, address)
 		runScript(t, c, bytes.Repeat(round, rounds))
 		for i := range rounds {
+			wantNext(t, c, "OK")
+			wantNext(t, c, "OK")
 			wantNext(t, c, "0")
 			wantNext(t, c, strconv.Itoa(i+1))
 		}

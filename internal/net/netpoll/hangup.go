@@ -1,6 +1,7 @@
 package netpoll
 
 import (
+	"cmp"
 	"math"
 	"net"
 	"time"
@@ -64,6 +65,7 @@ const (
 // clientWatch is the state of a connection with DropAbandoned. Its times are uptimes of the Poll.
 type clientWatch struct {
 	state      clientState
+	seenAt     time.Duration // when the client was first attended to
 	checkedAt  time.Duration // when the client was last known to be connected
 	progressAt time.Duration // when the handler last consumed input
 	incomplete bool          // the handler has since asked for more
@@ -88,6 +90,7 @@ func (s Stall) Recent(now time.Duration) time.Duration {
 func (c *Conn) updateWait() (now time.Duration) {
 	w, l := &c.client, c.loop
 	now = l.poll.uptime()
+	w.seenAt = cmp.Or(w.seenAt, now)
 	if c.paused {
 		w.waited += now - w.updatedAt
 	} else if c.seen == 0 && now-w.updatedAt >= ShortestTimeout { // it has turned out that no input was waiting
@@ -109,6 +112,9 @@ func (c *Conn) checkClient() {
 	h, ok := c.link.hangup()
 	if !ok {
 		return
+	}
+	if h == untimed && !c.paused { // a stall may have ended before a new client connected
+		h.Unanswered = w.checkedAt - w.seenAt
 	}
 	h.Waited = max(w.waited, min(h.Waited, w.checkedAt-w.progressAt))
 	w.state = clientFinished

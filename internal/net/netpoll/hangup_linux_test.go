@@ -3,6 +3,7 @@ package netpoll
 import (
 	"io"
 	"net"
+	"path/filepath"
 	"testing"
 	"time"
 
@@ -92,4 +93,33 @@ func TestHangupDuringOwnRequest(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestScriptOnUnixSocketAfterStall(t *testing.T) {
+	t.Parallel()
+	sent := make(chan bool)
+	p := start(t, 1, &funcs{
+		open: func(c *Conn) {
+			<-sent
+			c.DropAbandoned = true
+			c.loop.lastStall = Stall{Length: LongStall, End: c.loop.poll.uptime()}
+		},
+		data: func(c *Conn, in []byte) int {
+			if !c.MayRun() {
+				return 0
+			}
+			c.Write(in)
+			return len(in)
+		},
+	}, Options{})
+	path := filepath.Join(t.TempDir(), "s")
+	if _, err := p.ListenUnix(path, 0o700); err != nil {
+		t.Fatal(err)
+	}
+	time.Sleep(LongStall) // a stall cannot be longer than the uptime
+	client := dial(t, "unix", path).(*net.UnixConn)
+	send(t, client, "1")
+	client.CloseWrite()
+	close(sent)
+	expect(t, client, "1")
 }

@@ -44,9 +44,11 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 			s.reject(c, row, text)
 		} else if s.closed { // the client was evicted to free memory
 			return
-		} else if (l.Engine.Conditions.Any(IsPaused|pausesSlots|ScriptBusy) && s.mustWait(effective)) ||
-			(row.Flags&cmdtable.MayPostpone != 0 && l.Engine.Hooks.MustPostpone(row, c.Args)) {
+		} else if l.Engine.Conditions.Any(IsPaused|pausesSlots|ScriptBusy) && s.mustWait(effective) {
 			s.postpone()
+			return
+		} else if row.Flags&cmdtable.MayPostpone != 0 && l.Engine.Hooks.MustPostpone(row, c.Args) {
+			s.postponeForState()
 			return
 		} else if s.multi != nil && isQueuedInMulti(row) {
 			if l.slots != nil {
