@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -136,6 +137,35 @@ func TestRewindWhileProgramIsAway(t *testing.T) {
 	}
 }
 
+// Neither a writer whose spool ends before the lost writes nor a single base may add to the old timeline.
+func TestRewindSeenByOtherWriter(t *testing.T) {
+	t.Parallel()
+	for _, writer := range []string{"run", "base"} {
+		t.Run(writer, func(t *testing.T) {
+			t.Parallel()
+			r, v, g := inDirectory(t), newViewer(t, oracle.Ours(t)), startGroup(t, oracle.Ours(t)).(group)
+			p := r.follow(g.address())
+			r.awaitBase(1)
+			r.record(g.master(), "SET common 1")
+			p.stop()
+			p.start("--spool", t.TempDir())
+			rewind := g.saveDisks()
+			lost := r.record(g.master(), "SET lost 1")
+			p.stop()
+			rewind()
+			kept, err := writeAndMark(t, g.master(), [][]string{{"SET", "more", strings.Repeat("y", 20_000)}})
+			check(t, err)
+			if writer == "run" {
+				p.start()
+			} else if out, err := r.once("base", g.address()); err != nil {
+				t.Fatalf("%v: %s", err, out)
+			}
+			r.awaitStored(position{lost.id + "-0001", kept.offset})
+			v.wantLatest(r, lost, "--timeline", lost.id)
+		})
+	}
+}
+
 // A promotion is taken back, and the source stays on a timeline that has been superseded.
 func TestFollowedTimelineIsReopened(t *testing.T) {
 	t.Parallel()
@@ -161,7 +191,10 @@ func TestFollowedTimelineIsReopened(t *testing.T) {
 func TestLostConfiguration(t *testing.T) {
 	t.Parallel()
 	r, s := inDirectory(t), serve(t, oracle.Ours(t))
-	lose := func() { check(t, os.Rename(filepath.Join(r.dir, "v1", "config"), filepath.Join(t.TempDir(), "lost"))) }
+	lose := func() { // only the newest version
+		versions, _ := filepath.Glob(filepath.Join(r.dir, "v1", "config", "*"))
+		check(t, os.Remove(slices.Max(versions)))
+	}
 	p := r.follow(s.Addr, "--merge-interval", "1s")
 	r.awaitBase(1)
 	lose()

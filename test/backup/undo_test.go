@@ -92,8 +92,17 @@ func TestInterruptedRestore(t *testing.T) {
 	_, err := s.do("restore", "--target", interceptingRelay(t, v.Addr, "middle", forbid))
 	wantRefusalWith(t, err, "only a part")
 	v.want(t, "EXISTS list", ":0")
-	v.c.Must(t, "ACL", "SETUSER", "default", "+@all")
-	s.into(v, "--on-conflict", "keep")
+	v.c.Must(t, "ACL", "SETUSER", "default", "+@all", "-get")
+	// The next run checks the memory only after it has removed the first half.
+	left := make(chan oracle.Reply, 1)
+	count := func() {
+		reply, _ := admin.Do("DBSIZE")
+		left <- reply
+	}
+	s.must("restore", "--on-conflict", "keep", "--target", interceptingRelay(t, v.Addr, "\nmemory\r", count))
+	if n := <-left; n.String() != ":0" {
+		t.Errorf("%s keys were left at the check", n)
+	}
 	v.want(t, "LLEN list", ":6001")
 	v.want(t, "DBSIZE", ":1")
 }
@@ -133,26 +142,22 @@ func TestSimultaneousRestores(t *testing.T) {
 	v.want(t, "DBSIZE", ":1")
 }
 
-// A key that was created again after a skipped deletion does not expire with the old one.
+// A key or a field that was created again after a skipped deletion does not expire with the old one.
 func TestSkipKeepsRecreatedKeys(t *testing.T) {
 	t.Parallel()
 	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
 	next := func() string { return position{idOf(format.Single), s.tips[format.Single].Offset}.String() }
-	s.log(format.Single, 1, "SET again 10 PXAT 1000", "SET gone 1 PXAT 1000", "SET sum 10")
-	mistake := next()
-	s.log(format.Single, 2, "FLUSHALL", "INCR again", "INCR sum", "SET brief 1 PXAT 2000")
-	if r := s.into(v, "--skip", mistake); r.Keys != 4 || r.Expired != 2 {
-		t.Errorf("got %+v", r)
-	}
-	v.wantCounters(t, counters{"again": 1, "sum": 11})
-	check(t, v.restore(s.repository, "--skip", mistake))
-	v.wantCounters(t, counters{"again": 1, "sum": 11})
-
-	unknown := next()
-	s.log(format.Single, 3, "MODULE.WRITE k", "SET brief 2 PXAT 2000")
-	check(t, v.restore(s.repository, "--skip", unknown))
-	v.wantCounters(t, counters{"again": 1, "sum": 1})
-	wantRefusalWith(t, v.restore(s.repository, "--skip", mistake+","+unknown), "written after a skipped command")
+	s.log(format.Single, 1, "SET again 10 PXAT 1000", "SET gone 1 PXAT 1000", "SET sum 10", "HSET h n 10 old 1",
+		"HPEXPIREAT h 1000 FIELDS 1 n", "SELECT 1", "SET extended 1 PXAT 1000", "SET deleted 10 PXAT 1000", "SELECT 0")
+	mistakes := next()
+	s.log(format.Single, 2, "FLUSHDB", "INCR again", "INCR sum", "HINCRBY h n 1")
+	mistakes += "," + next()
+	s.log(format.Single, 3, "MULTI", "SELECT 1", "DEL deleted", "INCR extended", "EXEC", "INCR deleted",
+		"PERSIST extended", "MOVE deleted 0", "MOVE extended 0")
+	s.into(v, "--skip", mistakes)
+	v.want(t, "HINCRBY h n 0", ":1")
+	v.want(t, "HDEL h n old", ":2")
+	v.wantCounters(t, counters{"again": 1, "sum": 11, "deleted": 1, "extended": 1})
 }
 
 func TestSkippedCommands(t *testing.T) {

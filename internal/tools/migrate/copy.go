@@ -289,6 +289,9 @@ func (c *copier) copyLarge(
 		if c.stagesKeys { // the next chunk fails if the key has been evicted or flushed in between
 			w.script.Add("RENAME", witness, witness)
 		}
+		if c.stagesKeys && rejection != "" {
+			return nil
+		}
 		if err := c.memory.send(to, db, req); err != nil {
 			return err
 		}

@@ -128,6 +128,7 @@ func (m *migration) checkLoad(to *client, o LoadOptions) error {
 	}
 	d := m.newDryRun(to)
 	c := &collisions{migration: m, to: to, search: newDefinitions(), demands: map[string]demand{}}
+	c.cleansUp = !o.DryRun
 	c.reportsKeys = o.DryRun || o.OnConflict != KeepOnConflict // otherwise the copier reports the keys that it keeps
 	err := consume(to, o.Produce, func(in *rdb.Reader) error {
 		d.visit = func(r *rdb.Record) error { return c.add(in, r) }
@@ -160,6 +161,7 @@ type collisions struct {
 	search    *definitions
 
 	reportsKeys bool
+	cleansUp    bool              // remove what an interrupted load has staged, which takes memory that this one needs
 	demands     map[string]demand // by master
 }
 
@@ -173,6 +175,9 @@ func (c *collisions) add(in *rdb.Reader, r *rdb.Record) (err error) {
 		c.db = int(r.DB)
 		c.keys = append(c.keys, string(r.Name))
 		c.offsets = append(c.offsets, r.ValueAt)
+		if err == nil && c.cleansUp && (r.Streamed || len(r.Raw) >= spillSize) {
+			err = staging{to: c.to, db: c.db, key: string(r.Name)}.removePrevious()
+		}
 	case rdb.RecordFunction:
 		c.libraries = append(c.libraries, string(r.Aux))
 	case rdb.RecordAux:

@@ -14,10 +14,6 @@ import (
 // it, and neither does a later run, which would keep that part.
 func (c *copier) copyStaged(to *client, db int, r *rdb.Record, readValue func(rdb.Visitor) error) error {
 	name := string(r.Name)
-	own := staging{to: to, db: db, key: name, token: newToken()}
-	if err := own.removePrevious(); err != nil {
-		return err
-	}
 	if c.keepsKeys {
 		existing, err := to.findExisting(db, []string{name})
 		if err != nil {
@@ -28,6 +24,7 @@ func (c *copier) copyStaged(to *client, db int, r *rdb.Record, readValue func(rd
 			return nil
 		}
 	}
+	own := staging{to: to, db: db, key: name, token: newToken()}
 	if err := own.begin(); err != nil {
 		return err
 	}
@@ -40,40 +37,42 @@ func (c *copier) copyStaged(to *client, db int, r *rdb.Record, readValue func(rd
 }
 
 // A staging is one attempt to build the value of a key. Its temporary keys have a token in their names, so simultaneous
-// attempts cannot mix their chunks. One more key holds the token, so the next attempt finds what an interrupted one has
-// left.
+// attempts cannot mix their chunks. A set holds the tokens, so the next attempt finds what an interrupted one has left.
 type staging struct {
 	to         *client
 	db         int
 	key, token string
 }
 
-func (s staging) tokenKey() string  { return siblingKey(s.key, "token") }
+func (s staging) tokensKey() string { return siblingKey(s.key, "tokens") }
 func (s staging) markerKey() string { return siblingKey(s.key, "part"+s.token) }
 
 func (s staging) begin() error {
-	_, err := s.to.run(s.db, s.key, "SET", s.tokenKey(), s.token)
+	_, err := s.to.run(s.db, s.key, "SADD", s.tokensKey(), s.token)
 	return err
 }
 
-// removePrevious removes the keys of the last attempt. If that is still running, it fails at its next step.
+// removePrevious removes the keys of the earlier attempts. One that is still running fails at its next step.
 func (s staging) removePrevious() error {
-	previous, err := s.to.run(s.db, s.key, "GET", s.tokenKey())
-	if err != nil || previous.Str == "" {
-		return err
+	for {
+		previous, err := s.to.run(s.db, s.key, "SPOP", s.tokensKey())
+		if err != nil || previous.Str == "" {
+			return err
+		}
+		s.token = previous.Str
+		if err := s.remove(); err != nil {
+			return err
+		}
 	}
-	s.token = previous.Str
-	return s.remove()
 }
 
 func (s staging) remove() error {
-	last, err := s.to.run(s.db, s.key, "GET", s.tokenKey())
-	// The marker goes first, because it is the only witness of a value whose elements can expire; see copyLarge.
-	keys := []string{s.markerKey(), stagedName(s.key, s.token)}
-	if last.Str == s.token {
-		keys = append(keys, s.tokenKey())
+	// Unlike UNLINK, DEL frees the memory before the next check.
+	_, err := s.to.run(s.db, s.key, "DEL", s.markerKey(), stagedName(s.key, s.token))
+	if err == nil {
+		_, err = s.to.run(s.db, s.key, "SREM", s.tokensKey(), s.token)
 	}
-	return cmp.Or(s.to.remove(s.db, keys), err)
+	return err
 }
 
 // publish gives a staged value its name.

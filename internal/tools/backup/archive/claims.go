@@ -216,7 +216,12 @@ func (s *shard) leave(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	s.spool.add(o, func() { wake(s.checkSoon) })
+	stored := make(chan struct{})
+	s.spool.add(o, func() { close(stored) })
+	select { // until then, the shard would count as lost
+	case <-stored:
+	case <-ctx.Done():
+	}
 	return nil
 }
 

@@ -37,7 +37,7 @@ func TestDepartedShardWaitsForNewOwner(t *testing.T) {
 		t.Helper()
 		c, err := repo.Catalog(t.Context())
 		check(nil, err)
-		a.noteRivals(t.Context(), c)
+		a.noteRivals(t.Context(), c, a.allShards())
 		c, err = repo.Catalog(t.Context())
 		check(nil, err)
 		isHead := slices.ContainsFunc(c.Heads(), func(h repository.Head) bool { return h.Shard == "b" })

@@ -120,7 +120,7 @@ func (c *cluster) discover(ctx context.Context, host string) error {
 	maps.DeleteFunc(c.masters, func(_ string, m shardMaster) bool { return time.Since(m.seen) > shardGrace })
 	absent := maps.Clone(c.masters)
 	for _, s := range c.allShards() {
-		if _, ok := absent[s.name]; !ok && !s.isDissolved.Load() {
+		if _, ok := absent[s.name]; !ok && !s.isDissolved.Load() && !s.hasLeft.Swap(true) {
 			s.log.Info("the shard has left the cluster")
 			s.stop()
 		}

@@ -87,9 +87,7 @@ func (a *Archiver) list(ctx context.Context) (*repository.Catalog, error) {
 	defer a.configMu.Unlock()
 	catalog, err := a.repo.Catalog(ctx)
 	if err == nil {
-		for _, o := range catalog.Objects {
-			a.incarnations.note(o.ID)
-		}
+		a.incarnations.noteAll(catalog)
 		err = a.syncConfig(ctx, catalog)
 	}
 	if errors.Is(err, errOtherDataset) || errors.Is(err, repository.ErrNoConfig) {

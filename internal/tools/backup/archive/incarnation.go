@@ -2,6 +2,7 @@ package archive
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -36,6 +37,12 @@ func (in *incarnations) note(id string) {
 	}
 }
 
+func (in *incarnations) noteAll(catalog *repository.Catalog) {
+	for _, o := range catalog.Objects {
+		in.note(o.ID)
+	}
+}
+
 // checkRewind begins a new timeline if the master has not reached an offset that was recorded before it was asked. It
 // returns the status of the master.
 func (s *shard) checkRewind(ctx context.Context, catalog *repository.Catalog) (*status, error) {
@@ -64,7 +71,9 @@ func (l *link) overlap() repository.Checksum {
 	return l.from.Tail.Within(min(available, reserve/2))
 }
 
-// checkOverlap reads the overlap. If that differs from the recording, it begins a new timeline and returns an error.
+var errDiverged = errors.New("its history does not continue the log")
+
+// checkOverlap reads the overlap. If that differs from the recording, it begins a new timeline and returns errDiverged.
 func (s *shard) checkOverlap(l *link) error {
 	recorded := l.overlap()
 	l.recent = make(window, recorded.Length)
@@ -77,7 +86,7 @@ func (s *shard) checkOverlap(l *link) error {
 	next := repository.NextIncarnation(l.from.ID)
 	s.log.Warn("the source has other writes than those recorded", "before", l.from.Position.String(), "timeline", next)
 	s.incarnations.note(next)
-	return fmt.Errorf("the history of %s does not continue the log", l.server.host)
+	return fmt.Errorf("%s: %w", l.server.host, errDiverged)
 }
 
 // A window has the last bytes of a stream, as many as its tail needs.

@@ -48,7 +48,8 @@ func (a *Archiver) maintain(ctx context.Context) {
 func (a *Archiver) check(ctx context.Context) error {
 	listed := time.Now()
 	stored := map[*shard]repository.Position{} // before the listing, which must then lead to these
-	for _, s := range a.allShards() {
+	shards := a.allShards()
+	for _, s := range shards {
 		if p := s.storedPosition(); p.ID != "" {
 			stored[s] = p
 		}
@@ -57,7 +58,7 @@ func (a *Archiver) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	a.noteRivals(ctx, catalog)
+	a.noteRivals(ctx, catalog, append(shards, a.allShards()...))
 	for s, p := range stored {
 		if err := s.checkBase(ctx, catalog, p, listed); err != nil {
 			return err
@@ -67,11 +68,12 @@ func (a *Archiver) check(ctx context.Context) error {
 }
 
 // noteRivals reports the timelines that make the latest state ambiguous. It also reopens those that have been
-// superseded although the source is still on them, as after a promotion that was taken back.
-func (a *Archiver) noteRivals(ctx context.Context, catalog *repository.Catalog) {
+// superseded although the source is still on them, as after a promotion that was taken back. shards are those that
+// ran during the listing.
+func (a *Archiver) noteRivals(ctx context.Context, catalog *repository.Catalog, shards []*shard) {
 	heads := catalog.Heads()
 	followed, running := map[string]bool{}, map[string]bool{}
-	for _, s := range a.allShards() {
+	for _, s := range shards {
 		running[s.name] = true
 		if master := s.master.Load(); master != nil {
 			followed[master.id] = true

@@ -42,6 +42,7 @@ type shard struct {
 	claims                claimQueue
 	isEmpty               atomic.Bool            // the master has said that it has no slots
 	isDissolved           atomic.Bool            // it has then joined another shard
+	hasLeft               atomic.Bool            // the other nodes no longer know the shard
 	reopen                atomic.Pointer[string] // a timeline that must become a head again if it goes on
 	linked                atomic.Bool
 	received              atomic.Int64 // bytes of the stream
@@ -208,7 +209,7 @@ func (s *shard) connect(ctx context.Context) (*recorder, error) {
 			return nil, ctx.Err()
 		}
 	}
-	l, err := s.dial(ctx, s.tip)
+	l, err := s.dialToResume(ctx)
 	if err == nil && (l.from.ID == "" || s.wasRefused) {
 		l.Close()
 		l, err = s.dialForRepository(ctx)
@@ -238,6 +239,19 @@ func (s *shard) dial(ctx context.Context, t tip) (*link, error) {
 	return s.chooseLink(master, t)
 }
 
+// dialToResume returns a link that continues the recording, if the server can. It does without the repository if that
+// does not answer soon, because the backlog may not last long.
+func (s *shard) dialToResume(ctx context.Context) (*link, error) {
+	if s.tip.ID != "" && !s.spool.isFailing.Load() {
+		listing, cancel := context.WithTimeout(ctx, askTimeout)
+		defer cancel()
+		if catalog, err := s.repo.Catalog(listing); err == nil {
+			return s.dialAfter(ctx, catalog)
+		}
+	}
+	return s.dial(ctx, s.tip)
+}
+
 // dialForRepository returns a link that continues from the newest state in the repository, which another run may have
 // written, or else one for a base. It fails while the repository does, so that the server makes no snapshot in vain.
 func (s *shard) dialForRepository(ctx context.Context) (*link, error) {
@@ -251,21 +265,61 @@ func (s *shard) dialForRepository(ctx context.Context) (*link, error) {
 	if err != nil {
 		return nil, err
 	}
+	l, err := s.dialAfter(ctx, catalog)
+	if err != nil || l.from.ID == "" || !(s.wasRefused || s.Once) {
+		return l, err
+	}
+	if !s.wasRefused { // the base must not go to a timeline that the source has left
+		_, err = s.continueLog(l)
+	}
+	l.Close()
+	if err != nil && !errors.Is(err, errDiverged) && !s.wasRefused {
+		return nil, err
+	}
+	return s.dial(ctx, tip{})
+}
+
+// dialAfter returns a link that continues from the newest state in the catalog or the spool. An older one would not
+// show that the source has left the history that another writer has recorded since.
+func (s *shard) dialAfter(ctx context.Context, catalog *repository.Catalog) (*link, error) {
+	s.incarnations.noteAll(catalog)
 	master, err := s.checkRewind(ctx, catalog)
 	if err != nil {
 		return nil, err
 	}
-	if s.wasRefused || s.Once {
-		return s.dial(ctx, tip{})
-	}
-	from := s.tip
-	for _, id := range []string{master.fields["master_replid2"], master.id} {
+	for _, id := range []string{master.id, master.fields["master_replid2"]} {
+		if id == s.tip.ID && catalog.Reached(id) <= s.tip.Offset {
+			break
+		}
 		t, ok := catalog.Tip(ctx, id)
-		if ok && t.DB >= 0 && t.Shard == s.name && (id != from.ID || t.Position.Offset > from.Offset) {
-			from = tip{t.Position, t.DB, t.Position.Offset, t.LastWrite, t.Tail}
+		if ok && t.DB >= 0 && t.Shard == s.name && (id != s.tip.ID || t.Position.Offset > s.tip.Offset) {
+			l, err := s.dial(ctx, tip{t.Position, t.DB, t.Position.Offset, t.LastWrite, t.Tail})
+			if err != nil || l.from.ID != "" {
+				return l, err
+			}
+			l.Close()
+		}
+		if id == s.tip.ID {
+			break
 		}
 	}
-	return s.dial(ctx, from)
+	return s.dial(ctx, s.tip)
+}
+
+// continueLog requests the stream after l.from, and returns the timeline under which the server continues it.
+func (s *shard) continueLog(l *link) (id string, _ error) {
+	outcome, err := l.handshake(false)
+	if err != nil {
+		return "", err
+	}
+	s.hasFollowed.Store(true)
+	if !outcome.Partial {
+		// The backlog has moved on since the status. The next attempt asks for a base, at the pace that bases have.
+		s.wasRefused = true
+		s.noteSnapshot(time.Now())
+		return "", fmt.Errorf("%s refuses to continue the log", l.server.host)
+	}
+	return outcome.ID, s.checkOverlap(l)
 }
 
 // synchronize performs the handshake, and stores the base or the fork that the stream starts with.
@@ -284,25 +338,15 @@ func (s *shard) synchronize(ctx context.Context, l *link) (*recorder, error) {
 		s.wasRefused = false
 		return newRecorder(s, l, start, at), nil
 	}
-	outcome, err := l.handshake(false)
+	id, err := s.continueLog(l)
 	if err != nil {
 		return nil, err
 	}
-	s.hasFollowed.Store(true)
-	if !outcome.Partial {
-		// The backlog has moved on since the status. The next attempt asks for a base, at the pace that bases have.
-		s.wasRefused = true
-		s.noteSnapshot(time.Now())
-		return nil, fmt.Errorf("%s refuses to continue the log", l.server.host)
-	}
-	if err := s.checkOverlap(l); err != nil {
-		return nil, err
-	}
 	start := l.from
-	if outcome.ID != start.ID {
-		fork := repository.Fork{Shard: s.name, ID: outcome.ID, Parent: start.Position, Time: time.Now()}
+	if id != start.ID {
+		fork := repository.Fork{Shard: s.name, ID: id, Parent: start.Position, Time: time.Now()}
 		fork.Unchanged = start.Offset - start.LastWrite
-		if offset, ok := l.server.forkFrom(start.ID); ok && l.server.id == outcome.ID {
+		if offset, ok := l.server.forkFrom(start.ID); ok && l.server.id == id {
 			fork.Equal = offset // positions of the old ID up to there will be in the new one's segments
 		}
 		o, err := s.spool.PutFork(ctx, fork)
@@ -311,7 +355,7 @@ func (s *shard) synchronize(ctx context.Context, l *link) (*recorder, error) {
 		}
 		s.spool.add(o, nil)
 		s.log.Info("the replication ID has changed", "from", fork.Parent.String(), "to", fork.ID)
-		start.ID = outcome.ID
+		start.ID = id
 	}
 	return newRecorder(s, l, start, time.Now()), nil
 }

@@ -44,6 +44,7 @@ type spool struct {
 
 	size        atomic.Int64 // bytes in objects, and in the recorders' buffers
 	failures    atomic.Int64
+	isFailing   atomic.Bool // the last upload has failed
 	hasUploaded atomic.Bool // maintain clears it
 	added       chan struct{}
 
@@ -168,6 +169,7 @@ func (s *spool) upload(ctx context.Context, join func(context.Context) error) {
 		if err == nil {
 			err = s.uploadBatch(ctx, batch)
 		}
+		s.isFailing.Store(err != nil)
 		switch {
 		case err != nil && ctx.Err() == nil:
 			s.failures.Add(1)

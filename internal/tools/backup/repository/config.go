@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
 	"os"
 	"regexp"
@@ -152,6 +153,11 @@ func (c *Catalog) Config(ctx context.Context) (Config, error) {
 		return known.Config, nil
 	}
 	body, err := c.repo.store.Get(ctx, c.configName)
+	if errors.Is(err, fs.ErrNotExist) { // PutConfig may have replaced it
+		if newer, err := c.repo.Catalog(ctx); err == nil && newer.configName > c.configName {
+			return newer.Config(ctx)
+		}
+	}
 	if err != nil {
 		return Config{}, err
 	}
@@ -194,6 +200,9 @@ func (c *Catalog) PutConfig(ctx context.Context, config Config) (changed bool, e
 	name := fmt.Sprintf("%s/config/%010d-%s", formatDir, version+1, digest(text))
 	if err := c.repo.store.Put(ctx, name, bytes.NewReader(text)); err != nil {
 		return false, fmt.Errorf("store the configuration: %w", err)
+	}
+	if c.HasConfig() { // it would come back into force if the new one were lost
+		_ = c.repo.store.Delete(ctx, c.configName) // the credentials need not allow deleting
 	}
 	return true, nil
 }

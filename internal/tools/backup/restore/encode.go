@@ -1,12 +1,14 @@
 package restore
 
 import (
+	"fmt"
 	"io"
 	"math"
 	"time"
 
 	"vermilion/internal/base/crc"
 	"vermilion/internal/base/version"
+	"vermilion/internal/layout"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/tools/migrate"
 )
@@ -20,7 +22,6 @@ const maxShifted = 70_000_000_000_000
 type encoder struct {
 	*job
 	out        *rdb.Writer
-	compresses bool  // the values in the snapshots
 	now, shift int64 // the time, and what is added to deadlines, in ms
 
 	keys, expired int64 // selected keys, and how many of them are past their deadline
@@ -28,24 +29,14 @@ type encoder struct {
 	db            int   // the database selected in out
 	snapshots     int   // the number of snapshots that were added
 	libraries     map[string]bool
-	moved         map[dbKey]bool // the keys so far in job.divided
-	deferred      map[dbKey]bool // see job.addRecreated
+	moved         map[string]bool // the databases and names of the keys so far in job.divided
 	decoder       rdb.Decoder
 }
-
-// dbKey names a key in a database of the source.
-type dbKey struct {
-	db   int
-	name string
-}
-
-func keyOf(r *rdb.Record) dbKey { return dbKey{int(r.DB), string(r.Name)} }
 
 // newEncoder writes the header of a file.
 func newEncoder(j *job, out io.Writer) *encoder {
 	e := &encoder{job: j, now: time.Now().UnixMilli(), version: rdb.VersionMin, db: -1,
-		libraries: map[string]bool{}, moved: map[dbKey]bool{}, deferred: map[dbKey]bool{}}
-	e.compresses = j.Target == nil && out != io.Discard // plain sizes tell how much memory the target needs
+		libraries: map[string]bool{}, moved: map[string]bool{}}
 	if j.ShiftTTL {
 		e.shift = max(e.now-j.result.Time.UnixMilli(), 0)
 	}
@@ -66,7 +57,7 @@ func (e *encoder) add(snapshot io.Reader, p *part) error {
 	// All shards have the same index definitions. They cover database 0.
 	db, ok := e.database(0)
 	withIndexes := e.snapshots == 1 && e.Match == nil && ok && db == 0
-	whole := p.slots == nil && p.skips == nil && p.only == nil && e.Match == nil && e.DBs == nil
+	whole := p.slots == nil && e.Match == nil && e.DBs == nil
 	in := rdb.NewReader(snapshot, rdb.ReadOptions{MaxBuffered: math.MaxInt})
 	for keys := int64(0); e.out.Err() == nil; {
 		r, err := in.Next()
@@ -82,7 +73,7 @@ func (e *encoder) add(snapshot io.Reader, p *part) error {
 				e.out.Aux(name, string(r.Aux))
 			}
 		case rdb.RecordFunction:
-			if name := migrate.LibraryName(string(r.Aux)); e.Match == nil && p.only == nil && !e.libraries[name] {
+			if name := migrate.LibraryName(string(r.Aux)); e.Match == nil && !e.libraries[name] {
 				e.libraries[name] = true
 				e.out.Function(r.Aux)
 			}
@@ -96,8 +87,8 @@ func (e *encoder) add(snapshot io.Reader, p *part) error {
 			if keys%1024 == 0 {
 				e.bar.Set(keys)
 			}
-			if e.takes(r, p) {
-				if err := e.addKey(r, p); err != nil {
+			if p.slots == nil || e.takes(r, p.slots) {
+				if err := e.addKey(r); err != nil {
 					return err
 				}
 			}
@@ -106,22 +97,15 @@ func (e *encoder) add(snapshot io.Reader, p *part) error {
 	return e.out.Err()
 }
 
-// takes reports whether a key belongs to a part, and has not come from another shard.
-func (e *encoder) takes(r *rdb.Record, p *part) bool {
-	if p.only != nil {
-		isWanted := p.only[keyOf(r)]
-		delete(p.only, keyOf(r))
-		return isWanted
-	}
-	if p.slots == nil {
-		return true
-	}
+// takes reports whether a key is in the given slots, and has not come from another shard.
+func (e *encoder) takes(r *rdb.Record, slots *layout.SlotSet) bool {
 	slot := crc.Slot(r.Name)
-	if !p.slots.Has(slot) || !e.divided.Has(slot) {
-		return p.slots.Has(slot)
+	if !slots.Has(slot) || !e.divided.Has(slot) {
+		return slots.Has(slot)
 	}
-	repeated := e.moved[keyOf(r)]
-	e.moved[keyOf(r)] = true
+	name := fmt.Sprint(r.DB, " ", string(r.Name))
+	repeated := e.moved[name]
+	e.moved[name] = true
 	return !repeated
 }
 
@@ -141,7 +125,7 @@ func (e *encoder) shifted(deadline int64) int64 {
 	return deadline + e.shift
 }
 
-func (e *encoder) addKey(r *rdb.Record, p *part) error {
+func (e *encoder) addKey(r *rdb.Record) error {
 	db, ok := e.database(int(r.DB))
 	if !ok || (e.Match != nil && !matchesAny(e.Match, r.Name)) {
 		return nil
@@ -154,17 +138,12 @@ func (e *encoder) addKey(r *rdb.Record, p *part) error {
 		end = key.Expire
 	}
 	var elements *deadlines
-	switch r.Type {
-	case rdb.TypeHashTTL, rdb.TypeHashPackTTL, rdb.TypeHashValkey2, rdb.TypeSetTTL:
+	if hasElementDeadlines(r.Type) {
 		elements = &deadlines{encoder: e, first: math.MaxInt64}
 		if err := e.decoder.Record(r, elements); err != nil {
 			return err
 		}
 		end = min(end, elements.last)
-	}
-	if end < e.now && p.touched.has(r.Name) {
-		e.deferred[keyOf(r)] = true
-		return nil
 	}
 	e.keys++
 	if end < e.now {
@@ -187,6 +166,10 @@ func (e *encoder) addKey(r *rdb.Record, p *part) error {
 	e.out.Key(key)
 	e.out.Append(append(e.out.Take(), r.Raw...))
 	return nil
+}
+
+func hasElementDeadlines(t rdb.Type) bool {
+	return t == rdb.TypeHashTTL || t == rdb.TypeHashPackTTL || t == rdb.TypeHashValkey2 || t == rdb.TypeSetTTL
 }
 
 // deadlines visits a hash or set whose elements have deadlines. The first visit measures it, and the second writes it.

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/rdb"
@@ -129,22 +130,21 @@ func (j *job) replay(p *part, base io.Reader, log *repository.Log, search *probe
 func (j *job) replayLog(p *part, log *repository.Log, search *probe) error {
 	j.bar.Start(progress.Bytes, p.plan.Position.Offset-p.plan.Base.End)
 	p.reached = repository.Position{ID: p.plan.Position.ID, Offset: p.plan.Base.End}
-	r := &replayer{scratch: j.scratch, db: log.DB}
-	p.touched = keySet{}
-	skipper := skipper{
-		id: p.reached.ID, offsets: slices.Clone(p.skips), names: j.SkipCommands,
-		total: len(p.skips), touched: p.touched,
+	r := &replayer{scratch: j.scratch, db: log.DB, now: time.Now().UnixMilli()}
+	if j.ShiftTTL {
+		r.now = min(r.now, j.result.Time.UnixMilli())
 	}
+	skipper := skipper{id: p.reached.ID, offsets: slices.Clone(p.skips), names: j.SkipCommands}
 	for commands := aof.NewReader(&meter{r: log, bar: &j.bar}, p.reached.Offset); ; {
 		offset := commands.Offset()
 		args, err := commands.Next()
 		if err == io.EOF || (err == aof.ErrTruncated && len(j.Before) > 0) {
 			break
 		}
-		if err == nil && !skipper.skips(offset, args[0]) {
+		if err == nil {
+			isSkipped := skipper.skips(offset, args[0])
 			args[0] = j.Renames.Original(args[0])
-			skipper.noteReplayed(args)
-			err = r.add(args)
+			err = r.add(logged{args, isSkipped})
 		}
 		if err != nil {
 			return err
@@ -159,6 +159,7 @@ func (j *job) replayLog(p *part, log *repository.Log, search *probe) error {
 			search.passed = p.reached.Offset
 		}
 	}
+	p.dropped = r.dropped
 	return cmp.Or(skipper.check(), r.finish())
 }
 

@@ -20,13 +20,23 @@ type replayer struct {
 	*scratch
 	db      int
 	inMulti bool
-	queue   [][][]byte // the commands since MULTI
-	text    []byte     // holds their arguments
+	queue   []logged // the commands since MULTI
+	text    []byte   // holds their arguments
 	refs    []cmdtable.KeyRef
 
 	// trimmed holds the slots whose keys have yet to be deleted, or is nil. Finding them takes a scan of all keys, so
 	// it is put off until one of the slots is used again.
 	trimmed *layout.SlotSet
+
+	spared  *sparedKeys // nil if there are none; dropExpired is put off in the same way
+	now     int64       // the deadlines before this time have passed, in Unix ms
+	dropped int64       // the keys and elements that dropExpired has deleted
+}
+
+// logged is a command of the stream.
+type logged struct {
+	args      [][]byte
+	isSkipped bool
 }
 
 func is(arg []byte, word string) bool {
@@ -34,8 +44,8 @@ func is(arg []byte, word string) bool {
 }
 
 // add handles the next command of the stream.
-func (r *replayer) add(args [][]byte) error {
-	switch {
+func (r *replayer) add(c logged) error {
+	switch args := c.args; {
 	case is(args[0], "multi"):
 		r.inMulti = true
 	case is(args[0], "exec"):
@@ -52,14 +62,24 @@ func (r *replayer) add(args [][]byte) error {
 			r.text = append(r.text, arg...)
 			queued[i] = r.text[len(r.text)-len(arg):]
 		}
-		r.queue = append(r.queue, queued)
+		r.queue = append(r.queue, logged{queued, c.isSkipped})
 	default:
-		return r.apply(args)
+		return r.apply(c)
 	}
 	return nil
 }
 
-func (r *replayer) apply(args [][]byte) error {
+func (r *replayer) apply(c logged) error {
+	args := c.args
+	if c.isSkipped {
+		r.spare(args)
+		return nil
+	}
+	if r.spared != nil && r.usesSparedKey(args) {
+		if err := r.dropExpired(); err != nil {
+			return err
+		}
+	}
 	switch name := args[0]; {
 	case is(name, "ping"), is(name, "replconf"):
 		return nil

@@ -101,11 +101,10 @@ type part struct {
 	plan  *repository.Plan
 	slots *layout.SlotSet // nil for all
 	skips []int64         // the offsets of the commands to leave out
-	only  map[dbKey]bool  // if not nil, the keys to take; the encoder removes those that it finds
 
 	// These fields are set by the replay.
 	reached repository.Position // the start of the transaction that plan.Position is in
-	touched keySet              // see skipper
+	dropped int64               // see replayer
 	keys    int64
 	digest  string
 	memory  int64 // the bytes that the data takes in the scratch server
@@ -137,6 +136,10 @@ func (s *selection) restore() (*Result, error) {
 	for _, p := range j.parts {
 		j.result.Positions = append(j.result.Positions, p.reached.String())
 		digests = append(digests, p.digest)
+		if p.dropped > 0 {
+			j.result.Warnings = append(j.result.Warnings, fmt.Sprintf("%d of the keys or fields that the skipped "+
+				"commands deleted have expired since, and do not come back", p.dropped))
+		}
 	}
 	j.result.Digest = strings.TrimSpace(strings.Join(digests, " "))
 	return &j.result, nil
@@ -251,11 +254,15 @@ func (j *job) write(out io.Writer) (version int, err error) {
 		if e == nil {
 			e = newEncoder(j, out)
 		}
-		if err := j.addLoaded(e, p); err != nil {
+		j.bar.Start("keys", p.keys)
+		compress := j.Target == nil && out != io.Discard // plain sizes tell how much memory the target needs
+		err := j.scratch.snapshot(j.format, compress, func(snapshot io.Reader) error { return e.add(snapshot, p) })
+		j.bar.End()
+		if err := e.out.Err(); err != nil {
 			return 0, err
 		}
-		if err := j.addRecreated(e, p); err != nil {
-			return 0, err
+		if err != nil {
+			return 0, j.scratch.explain(err)
 		}
 	}
 	j.result.Keys, j.result.Expired = e.keys, e.expired
@@ -263,17 +270,6 @@ func (j *job) write(out io.Writer) (version int, err error) {
 		return 0, j.emptyError()
 	}
 	return e.version, e.out.End()
-}
-
-// addLoaded passes the part that the scratch server holds to the encoder.
-func (j *job) addLoaded(e *encoder, p *part) error {
-	j.bar.Start("keys", p.keys)
-	defer j.bar.End()
-	err := j.scratch.snapshot(j.format, e.compresses, func(snapshot io.Reader) error { return e.add(snapshot, p) })
-	if e.out.Err() != nil || err == nil {
-		return e.out.Err()
-	}
-	return j.scratch.explain(err)
 }
 
 func (j *job) emptyError() error {

@@ -1,12 +1,16 @@
 package restore
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
-	"hash/maphash"
+	"io"
+	"math"
 	"slices"
+	"strconv"
 
 	"vermilion/internal/cmdtable"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/persist/rdb"
 	"vermilion/internal/tools/backup/repository"
 )
 
@@ -16,29 +20,6 @@ type skipper struct {
 	offsets []int64  // of the commands that have not come yet
 	names   []string // of commands that are left out wherever they occur
 	inMulti bool     // a whole transaction is being left out
-
-	total   int    // the number of offsets at the start
-	touched keySet // the keys of the commands that have followed the first of them
-	refs    []cmdtable.KeyRef
-}
-
-// A keySet has the hashes of key names, which take less memory than the names.
-type keySet map[uint64]bool
-
-var keySeed = maphash.MakeSeed()
-
-func (s keySet) add(name []byte)      { s[maphash.Bytes(keySeed, name)] = true }
-func (s keySet) has(name []byte) bool { return s[maphash.Bytes(keySeed, name)] }
-
-// noteReplayed must be called for each command that is not left out.
-func (s *skipper) noteReplayed(args [][]byte) {
-	if len(s.offsets) == s.total {
-		return
-	}
-	s.refs = keysOf(args, s.refs[:0])
-	for _, ref := range s.refs {
-		s.touched.add(args[ref.Pos])
-	}
 }
 
 // skips reports whether to leave out the command at an offset. The offset of a MULTI stands for its transaction.
@@ -66,28 +47,104 @@ func (s *skipper) check() error {
 	return nil
 }
 
-// addRecreated adds the keys of a part that encoder.addKey has deferred, in the state that the source had.
-//
-// If a deletion is left out, a key that the application has created again inherits the deadline of the old one. Once
-// that has passed, the new writes would be lost with the old value.
-func (j *job) addRecreated(e *encoder, p *part) error {
-	if len(e.deferred) == 0 {
-		return nil
+// If a deletion is left out, a key that the application has created again would inherit the deadline of the old one.
+// Once that has passed, the new writes would be lost with the old value. The deletion is therefore still carried out
+// for what has expired, which would not be restored anyway.
+
+// sparedKeys are the keys that skipped commands would have deleted.
+type sparedKeys struct {
+	all  bool
+	dbs  map[int]bool
+	keys map[dbKey]bool
+}
+
+// dbKey names a key in a database of the source.
+type dbKey struct {
+	db   int
+	name string
+}
+
+// spare handles a command that is left out.
+func (r *replayer) spare(args [][]byte) {
+	if !isAny(args[0], "flushall", "flushdb", "del", "unlink", "rename", "renamenx", "move") {
+		return
 	}
-	original := &part{plan: p.plan, only: e.deferred}
-	e.deferred = map[dbKey]bool{}
-	err := j.load(original)
+	if r.spared == nil {
+		r.spared = &sparedKeys{dbs: map[int]bool{}, keys: map[dbKey]bool{}}
+	}
+	r.spared.all = r.spared.all || is(args[0], "flushall")
+	r.spared.dbs[r.db] = r.spared.dbs[r.db] || is(args[0], "flushdb")
+	for _, ref := range keysOf(args, nil) {
+		r.spared.keys[dbKey{r.db, string(args[ref.Pos])}] = true
+	}
+}
+
+func (s *sparedKeys) has(db int, name []byte) bool {
+	return s.all || s.dbs[db] || s.keys[dbKey{db, string(name)}]
+}
+
+func (r *replayer) usesSparedKey(args [][]byte) bool {
+	r.refs = keysOf(args, r.refs[:0])
+	isSpared := func(ref cmdtable.KeyRef) bool { return r.spared.has(r.db, args[ref.Pos]) }
+	return slices.ContainsFunc(r.refs, isSpared) || isAny(args[0], "swapdb", "move", "copy")
+}
+
+// dropExpired deletes what has expired of r.spared. A replica hides that from its clients, but has it in a snapshot.
+func (r *replayer) dropExpired() error {
+	if err := r.sync(); err != nil {
+		return err
+	}
+	err := r.snapshot(rdb.Version, false, func(snapshot io.Reader) error {
+		in := rdb.NewReader(snapshot, rdb.ReadOptions{MaxBuffered: math.MaxInt})
+		for {
+			record, err := in.Next()
+			if err != nil || record.Kind == rdb.RecordEnd {
+				return err
+			}
+			if record.Kind == rdb.RecordKey && r.spared.has(int(record.DB), record.Name) {
+				if err := (expiredParts{replayer: r, record: record}).drop(); err != nil {
+					return err
+				}
+			}
+		}
+	})
+	r.spared = nil
+	return cmp.Or(err, r.send(resp.Args("SELECT", strconv.Itoa(r.db))...))
+}
+
+// expiredParts deletes what has expired of one key.
+type expiredParts struct {
+	rdb.Ignore
+	replayer *replayer
+	record   *rdb.Record
+}
+
+func (p expiredParts) drop() error {
+	switch r := p.record; {
+	case r.Expire >= 0 && r.Expire < p.replayer.now:
+		return p.send([]byte("DEL"), r.Name)
+	case hasElementDeadlines(r.Type):
+		return new(rdb.Decoder).Record(r, p)
+	}
+	return nil
+}
+
+func (p expiredParts) send(args ...[]byte) error {
+	p.replayer.dropped++
+	p.replayer.out = resp.AppendCommand(p.replayer.out, "SELECT", strconv.Itoa(int(p.record.DB)))
+	return p.replayer.send(args...)
+}
+
+// ExpiringPack implements rdb.Visitor.
+func (p expiredParts) ExpiringPack(pack []byte) error { return rdb.EachExpiring(pack, p.Field) }
+
+// Field implements rdb.Visitor.
+func (p expiredParts) Field(name, _ []byte, deadline int64) error {
 	switch {
-	case err == nil:
-		err = j.addLoaded(e, original)
-	case errors.Is(err, errCommand) && len(p.skips) == 1: // it was left out because it cannot be replayed
-		err = nil
-	default:
-		return fmt.Errorf("%d keys have expired although they were written after a skipped command, and the "+
-			"source's own versions cannot be restored (see --shift-ttl): %w", len(original.only), err)
+	case deadline == 0 || deadline >= p.replayer.now:
+		return nil
+	case p.record.Type == rdb.TypeSetTTL:
+		return p.send([]byte("SREM"), p.record.Name, name)
 	}
-	gone := int64(len(original.only))
-	e.keys += gone
-	e.expired += gone
-	return err
+	return p.send([]byte("HDEL"), p.record.Name, name)
 }
