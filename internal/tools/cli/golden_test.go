@@ -147,7 +147,7 @@ var elapsedLine = regexp.MustCompile(`(?m)^\([0-9]+\.[0-9]{2}s\)\n`)
 func (s *oracleServer) run(tb testing.TB, bin, script string) transcript {
 	tb.Helper()
 	s.fill(tb)
-	script = strings.NewReplacer("mask ", "", "out ", "").Replace(script)
+	script = strings.ReplaceAll(strings.TrimPrefix(script, "out "), "mask ", "")
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 	defer cancel()
 	const functions = `R() { redis-cli -s $S "$@"; }; T() { FAKETTY=1 redis-cli -s $S "$@"; }; ` +
