@@ -268,18 +268,6 @@ func TestOnlyAnInstallationRestores(t *testing.T) {
 	}
 }
 
-// The job has the memory limit of a server, so it must store the data as a server does.
-func TestRestoreCompressesLikeTheServers(t *testing.T) {
-	for config, want := range map[string]bool{
-		"{}": false, "{value-compression: no}": false, "{value-compression: yes}": true, `{value-compression: "yes"}`: true,
-	} {
-		out, err := template(t, "vermilion", "{restore: {enabled: true, repository: s3://a/b}, config: "+config+"}")
-		if got := bytes.Contains(out, []byte("--compress-values")); err != nil || got != want {
-			t.Errorf("with the config %s, the job compresses: %v, %v; want %v", config, got, err, want)
-		}
-	}
-}
-
 func TestBadValues(t *testing.T) {
 	for _, c := range []struct{ values, want string }{
 		{"mode: raft", "durable"},

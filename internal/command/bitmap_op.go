@@ -97,6 +97,7 @@ func bitDestination(c *Ctx, n int) []byte {
 //   - Integer-encoded values, because they are all formatted into the same scratch buffer.
 func bitSources(c *Ctx, dst [][]byte) (sources [][]byte, longest int, ok bool) {
 	var decompressed map[entry.Entry][]byte // so that a key that is named many times takes memory only once
+	plainBytes := 0
 	for i := 1; i < len(c.Keys); i++ {
 		e, ok := c.Read(i, entry.String)
 		if !ok {
@@ -110,6 +111,10 @@ func bitSources(c *Ctx, dst [][]byte) (sources [][]byte, longest int, ok bool) {
 				decompressed = map[entry.Entry][]byte{}
 			}
 			if decompressed[e] == nil {
+				plainBytes += e.StringLen()
+				if !c.allowPlain(plainBytes) {
+					return nil, 0, false
+				}
 				decompressed[e] = c.stringValue(i, e)
 			}
 			b = decompressed[e]

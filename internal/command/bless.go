@@ -19,7 +19,7 @@ func bless(c *Ctx, on bool, event string) {
 		return
 	}
 	switch {
-	case c.DB.Write(c.W, c.Keys[0]).IsNil():
+	case c.DB.WriteKey(c.W, c.Keys[0]).IsNil():
 		c.Error(ErrNoSuchKey)
 	case !c.DB.Bless(c.W, c.Keys[0], on):
 		c.Int(0)

@@ -1,5 +1,13 @@
 package command
 
+import (
+	"cmp"
+	"math"
+
+	"vermilion/internal/base/budget"
+	"vermilion/internal/types"
+)
+
 // budgeted wraps handlers so that they run within the per-command resource limits of package budget. If c.budget is
 // exceeded, a handler simply returns, and the wrapper replaces its partial reply with the budget's error. The wrapper
 // cannot undo writes, so a write command must detect an exceeded budget before it modifies anything.
@@ -57,3 +65,45 @@ func (c *Ctx) allowInput(key []byte, size int) {
 
 // replyFits reports whether the reply written so far is within the budget.
 func (c *Ctx) replyFits() bool { return c.budget.Reply(len(c.Buf) - c.replyFrom) }
+
+// plainFits reports whether a command may hold decompressed copies of that many bytes at once. They can be far larger
+// than the whole dataset.
+func (c *Ctx) plainFits(bytes int) bool {
+	if bytes <= 0 || c.MustObey {
+		return true
+	}
+	b := c.Cfg.NewBudget()
+	return b.Alloc(bytes)
+}
+
+// allowPlain is like plainFits, and replies with an error if the result is false.
+func (c *Ctx) allowPlain(bytes int) bool {
+	fits := c.plainFits(bytes)
+	if !fits {
+		c.Error(budget.ErrMemory.Error())
+	}
+	return fits
+}
+
+// fewValues is a number of compressed values or elements that fit into the smallest budget.
+const fewValues = 256
+
+// allowPlainElements calls allowPlain for up to count elements of a list.
+func (c *Ctx) allowPlainElements(l types.List, count int64) bool {
+	return count <= fewValues || c.allowPlain(l.Saving(count))
+}
+
+// allowPlainKeys calls allowPlain for the values of all keys of the command.
+func (c *Ctx) allowPlainKeys() bool {
+	return len(c.Keys) <= fewValues || c.allowPlain(c.DB.CompressedSaving(c.Keys))
+}
+
+// limitPlainReply lowers the limit for a reply that may end early, if values may be compressed. 0 means no limit.
+func (c *Ctx) limitPlainReply(bytes int64) int64 {
+	if !c.W.Space().UsesCompression() || c.MustObey {
+		return bytes
+	}
+	b := c.Cfg.NewBudget()
+	_, limit := b.Memory()
+	return min(cmp.Or(bytes, math.MaxInt64), int64(limit))
+}

@@ -111,7 +111,7 @@ func restore(c *Ctx) {
 		return
 	}
 	k := c.Keys[0]
-	old, oldType := c.DB.Write(c.W, k), entry.NumTypes
+	old, oldType := c.DB.WriteKey(c.W, k), entry.NumTypes
 	found := !old.IsNil()
 	if found {
 		oldType = old.Type()
@@ -173,7 +173,7 @@ func restore(c *Ctx) {
 	}
 	c.Changed(0, config.NotifyGeneric, "restore", 1)
 	c.notifyOverwritten(c.DB, k, oldType, e.Type())
-	c.DB.CompressRestored(c.W, k)
+	c.DB.Compress(c.W, k)
 	c.OK()
 	c.rewriteRestore(expiry, o.absolute)
 }

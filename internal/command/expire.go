@@ -34,7 +34,7 @@ func setExpiry(c *Ctx, baseMs, unitMs int64) {
 		return
 	}
 	ms = ms*unitMs + baseMs
-	e := c.DB.Write(c.W, c.Keys[0])
+	e := c.DB.WriteKey(c.W, c.Keys[0])
 	if e.IsNil() {
 		c.Int(0)
 		return
@@ -138,7 +138,7 @@ func replyExpiry(c *Ctx, baseMs, unitMs int64) {
 }
 
 func persist(c *Ctx) {
-	if e := c.DB.Write(c.W, c.Keys[0]); !e.IsNil() {
+	if e := c.DB.WriteKey(c.W, c.Keys[0]); !e.IsNil() {
 		if _, had := c.DB.Persist(c.W, c.Keys[0], e); had {
 			c.Changed(0, config.NotifyGeneric, "persist", 1)
 			c.Int(1)

@@ -42,7 +42,7 @@ func renamenx(c *Ctx) {
 // suspends itself, and the server runs it again after acquiring the gate.
 func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 	src, dst := c.Keys[0], c.Keys[1]
-	e := c.DB.Write(c.W, src)
+	e := c.DB.WriteKey(c.W, src)
 	if e.IsNil() {
 		c.Error(ErrNoSuchKey)
 		return false, false
@@ -77,7 +77,7 @@ func renameKey(c *Ctx, replace bool) (renamed, ok bool) {
 // clearDestination deletes k, without a keyspace event, if k exists and replace is true. The result absent is true if k
 // did not exist or has been deleted. oldType is the type that k had, or entry.NumTypes if k did not exist.
 func clearDestination(c *Ctx, db *keyspace.DB, k keyspace.Key, replace bool) (oldType entry.Type, absent bool) {
-	e := db.Write(c.W, k)
+	e := db.WriteKey(c.W, k)
 	if e.IsNil() {
 		return entry.NumTypes, true
 	}
@@ -103,7 +103,7 @@ func (c *Ctx) beforeOverwrite(i int, newType entry.Type) {
 	if c.Cfg.NotifyKeyspaceEvents&(config.NotifyOverwritten|config.NotifyTypeChanged) == 0 {
 		return
 	}
-	if e := c.DB.Write(c.W, c.Keys[i]); !e.IsNil() {
+	if e := c.DB.WriteKey(c.W, c.Keys[i]); !e.IsNil() {
 		c.notifyOverwritten(c.DB, c.Keys[i], e.Type(), newType)
 	}
 }
@@ -136,7 +136,7 @@ func move(c *Ctx) {
 	case !ok:
 	case db == c.DB:
 		c.Error(ErrSameObject)
-	case c.DB.Write(c.W, k).IsNil():
+	case c.DB.WriteKey(c.W, k).IsNil():
 		c.Int(0)
 	default:
 		oldType, absent := clearDestination(c, db, k, replace)

@@ -352,6 +352,9 @@ func (c *Ctx) replyNumber(v json.Value) {
 
 // jsonMGet implements JSON.MGET key [key ...] path.
 func jsonMGet(c *Ctx) {
+	if !c.allowPlainKeys() {
+		return
+	}
 	p, ok := c.jsonPathOrExpr(len(c.Args) - 1)
 	if !ok {
 		return

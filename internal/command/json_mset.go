@@ -18,6 +18,9 @@ type jsonAssignment struct {
 
 // jsonMSet implements JSON.MSET key path json [key path json ...]. If any assignment is invalid, none is applied.
 func jsonMSet(c *Ctx) {
+	if !c.allowPlainKeys() {
+		return
+	}
 	if c.createsPaths() && c.msetNewPaths() {
 		return
 	}

@@ -209,7 +209,9 @@ func lrange(c *Ctx) {
 		return
 	}
 	from, count := indexRange(first, last, l.Len())
-	replyElements(c, l, from, count, types.Tail)
+	if c.allowPlainElements(l, int64(count)) {
+		replyElements(c, l, from, count, types.Tail)
+	}
 }
 
 const (

@@ -60,6 +60,9 @@ func (m *listMove) run(c *Ctx) (replied bool) {
 	if m.exactly && int64(size) < m.count {
 		return false
 	}
+	if !c.allowPlainElements(src, m.count) {
+		return true
+	}
 	n := int(min(m.count, int64(size)))
 	first := 0
 	if m.from == types.Tail {

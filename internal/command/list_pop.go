@@ -43,7 +43,7 @@ func pop(c *Ctx, end types.ListEnd) {
 		c.listElementsRemoved(0, l, popEvents[end], 1)
 	case count == 0:
 		c.Array(0)
-	default:
+	case c.allowPlainElements(l, count):
 		popMany(c, 0, l, end, count)
 	}
 }
@@ -125,6 +125,9 @@ func lmpopFirst(c *Ctx, end types.ListEnd, count int64) (replied bool) {
 		}
 		if l.IsNil() {
 			continue
+		}
+		if !c.allowPlainElements(l, count) {
+			return true
 		}
 		c.Array(2)
 		c.Bulk(c.Keys[i].Name)

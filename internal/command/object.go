@@ -30,7 +30,7 @@ func objectEncoding(c *Ctx) {
 	e, ok := inspect(c)
 	switch {
 	case !ok:
-	case e.Encoding() == entry.ListpackEx && c.likeValkey():
+	case e.PlainEncoding() == entry.ListpackEx && c.likeValkey():
 		// In Valkey compatibility mode, report the encoding that Valkey would use: it converts a hash to a hashtable
 		// when a field gets an expiry.
 		c.BulkString(entry.HashTable.String())

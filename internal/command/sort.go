@@ -124,6 +124,13 @@ func sortElements(c *Ctx, canStore bool) {
 		o.by = nil
 	}
 	from, to := o.limit(src.n)
+	loaded := src.n
+	if o.unsorted {
+		loaded = to - from
+	}
+	if !src.list.IsNil() && !c.allowPlainElements(src.list, int64(loaded)) {
+		return
+	}
 	var s *sorter
 	if o.unsorted && !src.isSet() {
 		s = loadSorter(src, from, to, o.desc)
@@ -132,11 +139,17 @@ func sortElements(c *Ctx, canStore bool) {
 		s = loadSorter(src, 0, src.n, false)
 	}
 	if !o.unsorted {
+		if o.alpha && o.by != nil && !c.allowPlain(s.plainBytes(c, 0, len(s.items), *o.by)) {
+			return
+		}
 		if !s.computeKeys(c, &o) {
 			c.Error(errSortNumber)
 			return
 		}
 		s.sort(from, to)
+	}
+	if !c.allowPlain(s.plainBytes(c, from, to, o.get...)) {
+		return
 	}
 	if o.store {
 		storeSorted(c, s, &o, from, to)

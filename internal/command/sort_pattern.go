@@ -3,6 +3,9 @@ package command
 import (
 	"bytes"
 
+	"vermilion/internal/base/budget"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/storage/compress"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
 )
@@ -53,8 +56,7 @@ func (p *sortPattern) value(c *Ctx, element []byte) (v sortValue, found bool) {
 	if p.star < 0 {
 		return v, false
 	}
-	p.name = append(append(append(p.name[:0], p.text[:p.star]...), element...), p.text[p.star+1:]...)
-	k := c.W.Space().Key(p.name)
+	k := p.key(c, element)
 	e := c.DB.Read(c.W, k)
 	switch {
 	case e.IsNil():
@@ -70,4 +72,33 @@ func (p *sortPattern) value(c *Ctx, element []byte) (v sortValue, found bool) {
 		return v, true
 	}
 	return v, false
+}
+
+// key substitutes element into a pattern that has a star. The result is valid until the next call.
+func (p *sortPattern) key(c *Ctx, element []byte) keyspace.Key {
+	p.name = append(append(append(p.name[:0], p.text[:p.star]...), element...), p.text[p.star+1:]...)
+	return c.W.Space().Key(p.name)
+}
+
+// plainBytes returns about how many bytes the patterns take from compressed values, for the elements at positions
+// [from, to).
+func (s *sorter) plainBytes(c *Ctx, from, to int, patterns ...sortPattern) (bytes int) {
+	if !c.W.Space().UsesCompression() || c.plainFits(budget.Product((to-from)*len(patterns), compress.MaxLen)) {
+		return 0
+	}
+	for _, p := range patterns {
+		for i := from; i < to && !p.self && p.star >= 0; i++ {
+			k := p.key(c, s.at(i))
+			switch e := c.DB.Peek(k); {
+			case e.IsNil() || !e.Compressed():
+			case e.Type() == entry.String:
+				bytes += e.StringLen()
+			case e.Type() == entry.Hash:
+				if f, ok := c.hashAt(k, e).Find(p.field); ok {
+					bytes += f.ValueLen()
+				}
+			}
+		}
+	}
+	return bytes
 }

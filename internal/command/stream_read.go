@@ -205,6 +205,7 @@ func readStreams(c *Ctx, o readArgs, resumed bool) {
 	if !o.parse(c) || !o.resolveIDs(c) {
 		return
 	}
+	o.maxSize = c.limitPlainReply(o.maxSize)
 	mark, replied := c.Mark(), 0
 	o.begin = mark
 	for i := range c.Keys {

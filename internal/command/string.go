@@ -81,7 +81,7 @@ func writableString(c *Ctx, i int, e entry.Entry, start, n int) []byte {
 	}
 	c.DB.PrepareStringWrite(k, e, start, n)
 	oldLen := keyspace.StringLen(e)
-	if n > oldLen || e.Encoding() == entry.Int || e.Compressed() {
+	if n > oldLen || e.Encoding() == entry.Int || e.CompressedString() {
 		return c.DB.Resize(c.W, k, e, max(n, oldLen))
 	}
 	e.SetEncoding(entry.Raw)

@@ -12,6 +12,9 @@ import (
 
 // mget implements MGET. A key that does not hold a string yields null instead of an error.
 func mget(c *Ctx) {
+	if !c.allowPlainKeys() {
+		return
+	}
 	c.Array(len(c.Keys))
 	for i, k := range c.eachKey() {
 		e := c.DB.Read(c.W, k)
@@ -36,7 +39,7 @@ func msetnx(c *Ctx) {
 		return
 	}
 	for _, k := range c.eachKey() {
-		if !c.DB.Write(c.W, k).IsNil() {
+		if !c.DB.WriteKey(c.W, k).IsNil() {
 			c.Int(0)
 			return
 		}
@@ -88,7 +91,7 @@ func msetex(c *Ctx) {
 	}
 	if o.nx || o.xx {
 		for _, k := range c.Keys {
-			if found := !c.DB.Write(c.W, k).IsNil(); found == o.nx {
+			if found := !c.DB.WriteKey(c.W, k).IsNil(); found == o.nx {
 				c.Int(0)
 				return
 			}

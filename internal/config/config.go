@@ -204,9 +204,9 @@ type Config struct {
 	ActiveDefragCycleMax          int   // maximum effort, in percent of CPU
 	ActiveDefragMaxScanFields     int   // values with more fields are scanned incrementally
 	ActiveDefragCycleUs           int   // µs that one step of defragmentation takes
-	ValueCompression              bool  // compress idle strings in the background
-	ValueCompressionIdleSeconds   int   // seconds without an access after which a string is idle
-	ValueCompressionEager         bool  // compress every string as soon as it is written, for tests
+	ValueCompression              bool  // compress idle values, and others when memory is short
+	ValueCompressionIdleSeconds   int   // seconds without an access after which a value is idle
+	ValueCompressionEager         bool  // compress every value as soon as it is written, for tests
 
 	// Encodings.
 

@@ -175,7 +175,6 @@ var effectHere = []string{
 
 // readWithoutEffect lists the parameters that other packages read only to report them.
 var readWithoutEffect = []string{
-	"list-compress-depth",   // shown by DEBUG OBJECT
 	"hz",                    // shown by INFO
 	"sanitize-dump-payload", // affects only a counter in INFO
 }

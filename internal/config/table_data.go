@@ -51,7 +51,7 @@ func (c *Config) encodingsParams() []*Param {
 			&c.HashRdbLoadTemplateDisassemblyThreshold, 0, math.MaxInt64, 0),
 		integer("list-max-listpack-size", Group, &c.ListMaxListpackSize, math.MinInt32, math.MaxInt32, -2).
 			alias("list-max-ziplist-size"),
-		integer("list-compress-depth", Debug, &c.ListCompressDepth, 0, math.MaxInt32, 0),
+		integer("list-compress-depth", Group|Debug, &c.ListCompressDepth, 0, math.MaxInt32, 0),
 		unsigned("set-max-intset-entries", Group, &c.SetMaxIntsetEntries, 0, math.MaxInt64, 512),
 		unsigned("set-max-listpack-entries", Group, &c.SetMaxListpackEntries, 0, math.MaxInt64, 128),
 		unsigned("set-max-listpack-value", Group, &c.SetMaxListpackValue, 0, math.MaxInt64, 64),

@@ -13,12 +13,18 @@ const (
 	compressStep    = 8 << 10 // approximate bytes compressed per lock acquisition; that takes 0.15 ms
 	compressBuckets = 32      // buckets scanned per lock acquisition
 
+	// maxRepeats is the most steps that a pass spends on one bucket, whose lists may grow faster than it compresses.
+	maxRepeats = 16 << 10
+
 	// compressBurst is the work between two pauses, which limits a pass to about a quarter of a core.
 	compressBurst = pauseDuration / 3
 	// After a pass, the goroutine rests restFactor times as long as the pass has spent on steps that compressed
 	// nothing, and at least 1/restDivisor of value-compression-idle-seconds.
 	restFactor  = 50
 	restDivisor = 8
+
+	// Even while memory is short, hot values may take 1/hotDivisor of maxmemory in each round of the sweep.
+	hotDivisor = 100
 
 	tendPeriod = 250 * time.Millisecond
 	trimPeriod = time.Second
@@ -29,27 +35,35 @@ type compressor struct {
 	s *Space
 	w *Worker
 	// between is called between two steps, and returns false to end the pass.
-	between    func() bool
-	ignoreIdle bool
+	between func() bool
 
 	searched time.Duration // time of the steps that compressed nothing
 	due      bool          // the trainer has enough samples
 
-	// The position in the current stripe.
-	db, partition int
-	cursor        uint64
+	at position // in the current stripe
 }
 
-// beginDB moves to the start of a database in a stripe.
-func (c *compressor) beginDB(stripe, db int) {
-	c.db, c.partition = db, stripe
-	c.cursor = 0
+// A position is a place in a stripe. The zero value is its start.
+type position struct {
+	db        int
+	partition int // counts only those of the stripe
+	cursor    uint64
+	repeats   int // the steps that have ended in this bucket
+}
+
+// work is what a step has done.
+type work struct {
+	visited     int   // the keys that it has left behind
+	tried       int   // the bytes that it has tried to compress
+	saved       int64 // bytes of memory
+	took        time.Duration
+	trainingDue bool
 }
 
 // pass visits the stripes one after the other, so that the slabs of each can be freed before the next one needs more.
 func (c *compressor) pass() {
 	for _, st := range c.s.stripes {
-		c.beginDB(st.index, 0)
+		c.at = position{}
 		for first := true; c.step(st, first); first = false {
 			if !c.afterStep() {
 				return
@@ -84,13 +98,13 @@ func (c *compressor) train() {
 	c.w.Leave()
 }
 
-// step compresses the next few strings of st, and reports whether there may be more.
+// step compresses the next few values of st, and reports whether there may be more.
 func (c *compressor) step(st *Stripe, first bool) (more bool) {
 	c.s.withArena(c.w, st.index, func(*arena.Arena) {
 		c.w.ReadClock()
 		codec := c.s.compression.codec.Load()
 		switch {
-		case !c.s.compression.on:
+		case !c.s.compression.ofNodes:
 			st.settled = entry.NoMark
 			return
 		case first && st.settled == codec.mark:
@@ -98,60 +112,74 @@ func (c *compressor) step(st *Stripe, first bool) (more bool) {
 		case first:
 			st.settled = codec.mark // unless something changes or is not idle yet
 		}
-		c.timedScan(st, codec)
-		more = c.db < len(c.s.dbs)
+		step := c.w.scan(st, &c.at, false)
+		c.due = c.due || step.trainingDue
+		if step.tried == 0 {
+			c.searched += step.took
+		}
+		more = c.at.db < len(c.s.dbs)
 	})
 	return more
 }
 
-// timedScan is like scan, and accounts for its time.
-func (c *compressor) timedScan(st *Stripe, codec *codec) (bytes int) {
-	began := time.Now()
-	bytes = c.scan(st, codec)
-	spent := time.Since(began)
-	c.w.Stats.CompressionNs += int64(spent)
-	if bytes == 0 {
-		c.searched += spent
-	}
-	return bytes
-}
-
-// scan advances the position in the locked stripe st, and returns the bytes that it has tried to compress.
-func (c *compressor) scan(st *Stripe, codec *codec) (bytes int) {
-	w := c.w
-	for walked := 0; walked < compressBuckets && c.db < len(c.s.dbs); walked++ {
-		db := c.s.dbs[c.db]
-		if c.partition >= len(db.partitions) || db.counts[st.index].tables[keyTable].entries == 0 {
-			c.beginDB(st.index, c.db+1)
+// scan takes one step from a position in the locked stripe st.
+func (w *Worker) scan(st *Stripe, at *position, ignoreIdle bool) (step work) {
+	began, used := time.Now(), st.a.Used()
+	for walked := 0; walked < compressBuckets && at.db < len(w.s.dbs); walked++ {
+		db, partition := w.s.dbs[at.db], st.index+at.partition*len(w.s.stripes)
+		if partition >= len(db.partitions) || db.counts[st.index].tables[keyTable].entries == 0 {
+			*at = position{db: at.db + 1}
 			continue
 		}
-		keys := &db.partitions[c.partition].keys
 		var next uint64
-		w.refs, next = keys.Walk(st.a, c.cursor, w.refs[:0])
-		for _, r := range w.refs {
-			prefetch.ForWrite(st.a.Ptr(r)) // overlap the cache misses
-		}
-		for _, r := range w.refs {
-			e := entry.At(st.a, r)
-			switch {
-			case !codec.wants(e):
-			case !c.ignoreIdle && !e.Compressed() && !w.isIdle(e):
-				st.settled = entry.NoMark
-			case bytes >= compressStep:
-				return bytes // the next step skips the marked strings of this bucket
-			default:
-				bytes += e.StringLen()
-				k := c.s.Key(e.Key())
-				p, _ := keys.FindRef(st.a, k.Hash, r)
-				c.due = db.compress(w, k, e, p, codec) || c.due
+		w.refs, next = db.partitions[partition].keys.Walk(st.a, at.cursor, w.refs[:0])
+		if !db.compressBucket(w, st, ignoreIdle, &step) {
+			at.repeats++
+			if at.repeats < maxRepeats {
+				break // the next step skips what is done in this bucket
 			}
+			st.settled = entry.NoMark
 		}
-		c.cursor = next
+		step.visited += len(w.refs)
+		at.cursor, at.repeats = next, 0
 		if next == 0 {
-			c.partition += len(c.s.stripes)
+			at.partition++
 		}
 	}
-	return bytes
+	step.took, step.saved = time.Since(began), used-st.a.Used()
+	w.Stats.CompressionNs += int64(step.took)
+	return step
+}
+
+// compressBucket compresses the entries in w.refs until the step is full, and reports whether it has done all. The
+// inner nodes of a list or stream are rarely touched, so they count as idle whatever happens at the ends.
+func (db *DB) compressBucket(w *Worker, st *Stripe, ignoreIdle bool, step *work) (done bool) {
+	for _, r := range w.refs {
+		prefetch.ForWrite(st.a.Ptr(r)) // overlap the cache misses
+	}
+	codec := db.s.compression.codec.Load()
+	for _, r := range w.refs {
+		switch e := entry.At(st.a, r); {
+		case !hasNodes(e) && !(db.s.compression.on && codec.wants(e)):
+		case step.tried >= compressStep:
+			return false
+		case hasNodes(e):
+			tried, more := types.CompressNodes(st.a, e, NodePolicy(db.s.cfg, e.Type()), 1)
+			step.tried += tried
+			if more {
+				return false
+			}
+		case !ignoreIdle && !e.Compressed() && !w.isIdle(e):
+			st.settled = entry.NoMark
+		default:
+			k := db.s.Key(e.Key())
+			p, _ := db.partition(k).keys.FindRef(st.a, k.Hash, r)
+			tried, due := db.compress(w, k, e, p, codec)
+			step.tried += tried
+			step.trainingDue = step.trainingDue || due
+		}
+	}
+	return true
 }
 
 // isIdle reports whether e's access clock shows that it has been idle for value-compression-idle-seconds. The clock
@@ -181,9 +209,9 @@ type backgroundCompressor struct {
 	minRest         time.Duration
 }
 
-// CompressInBackground compresses idle strings, trains dictionaries and drops unused ones until quit is closed. It
-// sleeps while compression is off and no string is compressed. It calls spareMemory inside the gate to learn how many
-// bytes may be spent on expanding hot strings.
+// CompressInBackground compresses idle values, trains dictionaries and drops unused ones until quit is closed. It
+// sleeps while compression is off and no value is compressed. It calls spareMemory inside the gate to learn how many
+// bytes may be spent on expanding hot values.
 func (s *Space) CompressInBackground(quit <-chan struct{}, spareMemory func() int64) {
 	b := &backgroundCompressor{compressor: compressor{s: s, w: s.NewWorker()}, quit: quit, spareMemory: spareMemory}
 	b.between = b.pause
@@ -243,12 +271,15 @@ func (b *backgroundCompressor) tend() {
 		for _, d := range c.held(used) {
 			d.Trim()
 		}
+		b.s.EachArena(b.w, types.DropViews)
 	}
 	_, memory := c.measure(used)
+	memory += totals.ViewBytes
 	c.memory.Store(memory)
-	c.spare.Store(b.spareMemory() / 2) // writes may need some of it before the next call
-	// A command may have moved the last string to a stripe that was counted already, so count again before stopping.
-	if !c.on && totals.Values == 0 && memory == 0 {
+	b.measureSpare()
+	b.s.CompressionWork(b.w) // FLUSHALL would take the counters away with the arenas
+	// A command may have moved the last value to a stripe that was counted already, so count again before stopping.
+	if !c.ofNodes && totals.Values == 0 && memory == 0 {
 		b.stopIfUnused()
 	}
 	b.minRest = time.Duration(b.s.cfg.ValueCompressionIdleSeconds) * time.Second / restDivisor
@@ -261,6 +292,24 @@ func (b *backgroundCompressor) tend() {
 	}
 }
 
+// measureSpare renews the bytes that hot values may take. That is half of what is free, because writes may need some of
+// it before the next call.
+func (b *backgroundCompressor) measureSpare() {
+	c, limit := &b.s.compression, int64(b.s.cfg.Maxmemory)
+	spare := b.spareMemory()
+	allowance := limit / hotDivisor
+	if spare > allowance {
+		c.sweep.distrust()
+		c.spent.Store(0)
+	} else if c.on {
+		spare = max(spare, min(spare+limit/ReserveDivisor, allowance-c.spent.Load()))
+	}
+	c.spare.Store(spare / 2)
+}
+
+// ReserveDivisor defines when memory is short: if less than 1/ReserveDivisor of maxmemory is free.
+const ReserveDivisor = 10
+
 // stopIfUnused lets the goroutine sleep if compression is off and has left nothing behind. The worker must be inside
 // the gate.
 func (b *backgroundCompressor) stopIfUnused() {
@@ -268,5 +317,5 @@ func (b *backgroundCompressor) stopIfUnused() {
 	defer b.w.OpenGate()
 	var totals types.CompressedTotals
 	b.s.usedDictionaries(b.w, &totals)
-	b.s.compression.active.Store(b.s.compression.on || totals.Values != 0)
+	b.s.compression.active.Store(b.s.compression.ofNodes || totals.Values != 0)
 }

@@ -5,6 +5,7 @@ import (
 
 	"vermilion/internal/storage/compress"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/types"
 )
 
 // Dictionaries are trained on a sample of the whole dataset, not on the latest writes. Otherwise each kind of value
@@ -21,8 +22,8 @@ type sampledKey struct {
 	key Key
 }
 
-// resample gives the trainer a uniform sample of the strings in place of its own samples, and returns the trainer. It
-// returns nil if it finds too few strings. w must be inside the gate, and hold no stripe locks.
+// resample gives the trainer a uniform sample of the values in place of its own samples, and returns the trainer. It
+// returns nil if it finds too few values. w must be inside the gate, and hold no stripe locks.
 func (w *Worker) resample() *compress.Trainer {
 	share := sampledKeys / float64(max(countKeys(w.s.dbs), 1))
 	var keys []sampledKey
@@ -68,7 +69,7 @@ func (db *DB) appendSample(w *Worker, sample []sampledKey, st *Stripe, share flo
 	return sample
 }
 
-// observe locks k, and shows its string to t if it still has one. It reports whether t has enough samples.
+// observe locks k, and shows its value to t if it still has one. It reports whether t has enough samples.
 func (db *DB) observe(w *Worker, k Key, t *compress.Trainer) (full bool) {
 	st := db.stripeOf(k)
 	w.LockStripe(st.index)
@@ -77,6 +78,6 @@ func (db *DB) observe(w *Worker, k Key, t *compress.Trainer) (full bool) {
 	if e.IsNil() || !compressible(e) {
 		return false
 	}
-	value := db.plainValue(w, k, e)
+	value := types.Flatten(&w.compression.flat, st.a, e)
 	return t.Observe(value, len(value))
 }

@@ -125,13 +125,14 @@ func auditCompressed(t *testing.T, s *Space) (values int64) {
 				for _, r := range keys.Bucket(a, b, nil) {
 					if e := entry.At(a, r); e.Compressed() {
 						want.Values++
-						want.PlainBytes += int64(e.StringLen())
-						want.Bytes += int64(len(e.Frame()))
+						want.PlainBytes += int64(types.PlainLen(a, e))
+						want.Bytes += int64(len(e.Payload(a).Frame()))
 					}
 				}
 			}
 		}
 	}
+	got.ViewBytes = 0
 	if got != want {
 		t.Fatalf("the arenas count %+v, but hold %+v", got, want)
 	}

@@ -28,6 +28,9 @@ type Copier struct {
 	complete bool
 }
 
+// A value must not be compressed as a whole while it is being copied.
+const _ = uint(slowCopyBlocks - types.MaxCompressedFields)
+
 const (
 	slowCopyBlocks   = 4096      // a value with more blocks than this is slow to copy (about 2 ms)
 	slowCopyBytes    = 4 << 20   // a value with more bytes than this is slow to copy (about 2 ms)

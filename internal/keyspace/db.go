@@ -61,12 +61,25 @@ func (db *DB) Lookup(w *Worker, k Key, flags LookupFlags) entry.Entry {
 	if flags&NoTouch == 0 && !w.s.lrm {
 		w.touch(e)
 	}
+	if e.CompressedRoot() && flags&NoTouch == 0 {
+		db.countRead(w, k, e)
+	}
 	return e
 }
 
 // Write returns k's entry for modification in place, after letting any running snapshot capture the old value. The
 // entry is nil if the key does not exist or has expired.
 func (db *DB) Write(w *Worker, k Key) entry.Entry {
+	e := db.WriteKey(w, k)
+	if !e.IsNil() && e.IsMarkedCollection() {
+		db.expandForWrite(w, k, e)
+	}
+	return e
+}
+
+// WriteKey is like Write, for a command that changes the key's name or expiry, or replaces its value. The value must
+// not be modified, because it may be compressed.
+func (db *DB) WriteKey(w *Worker, k Key) entry.Entry {
 	if invariants.Enabled {
 		w.mustHold(db.stripeOf(k))
 		w.mustCoverKey(db, k)

@@ -78,12 +78,13 @@
 //
 // # Compression
 //
-// With value-compression, a background goroutine replaces idle strings with zstd frames (compress_pass.go). That is not
-// a change: the entry moves, as in compaction, and keeps its encoding, length, access clock and snapshot bit. Only
-// DB.String and types.Visit read a compressed string, into scratch memory; DB.Resize expands it for writing. A string
-// that is read often is expanded when the reader unlocks, if there is memory to spare.
+// With value-compression, a background goroutine replaces idle values with zstd frames (compress_pass.go). While memory
+// is short, the workers that allocate do the same for any value (compress_sweep.go). That is not a change: the key
+// keeps its encoding, access clock and snapshot bit. Readers get a decompressed copy. DB.Write expands a collection for
+// writing, and DB.Resize a string. A value that is read often is expanded after the command, if there is memory to
+// spare.
 //
-// Each arena holds the dictionaries of its strings for as long as they are used, so a snapshot can read old arenas
+// Each arena holds the dictionaries of its values for as long as they are used, so a snapshot can read old arenas
 // after FLUSHALL. A string that has been tried is marked, and is tried again only after a write or with a newly trained
 // dictionary. A pass skips the stripes in which nothing has changed and no string is waiting to become idle.
 //

@@ -87,6 +87,7 @@ func (db *DB) ExpireElements(w *Worker, k Key, e entry.Entry, limit int) (n int,
 		return 0, true
 	}
 	db.preserve(w, k, e)
+	db.expandForExpiry(w, k, e)
 	kind := &expiringElements[e.Type()]
 	var removed [][]byte
 	n = types.Expire(db.arena(k), e, w.Now, limit, func(name []byte) {
@@ -138,6 +139,7 @@ func (db *DB) ExpireNamed(w *Worker, k Key, e entry.Entry, names [][]byte, keepE
 		if ms, ok := types.ElementExpiry(a, e, names[i], 0); !ok || ms == 0 || ms >= w.Now {
 			continue
 		}
+		db.expandForExpiry(w, k, e)
 		types.RemoveElement(a, e, names[i])
 		w.Log(db.Index, kind.command, k.Name, names[i])
 		left--

@@ -101,8 +101,8 @@ func (db *DB) modified(w *Worker, k Key, byCommand bool) {
 	}
 	st := db.stripeOf(k)
 	st.settled = entry.NoMark
-	if db.s.compression.eager {
-		w.atUnlock(db, k, compressString)
+	if db.s.compression.ofNodes {
+		db.noteWritten(w, k)
 	}
 	if w.undo.active {
 		if len(w.s.Listeners) != 0 || len(st.watched) != 0 || len(st.waiting) != 0 {

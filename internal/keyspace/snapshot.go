@@ -265,7 +265,7 @@ func (sn *Snapshot) capture(w *Worker, stripe, db int, e entry.Entry) (weight in
 	}
 	a := sn.arenas[stripe]
 	weight, large := types.ReadCost(a, e)
-	copied := sn.copySize(e)
+	copied := sn.copySize(a, e)
 	if !large && copied == 0 {
 		sn.sink.Key(w, db, a, e)
 		return weight

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/types"
 )
 
 // A snapshot's backlog is the memory that it needs for keys that were changed or deleted before it could write them:
@@ -16,7 +18,7 @@ import (
 //
 // A stalled disk or replica must not stop the writes. If the backlog does not fall below the limit within
 // maxSnapshotWait, writers therefore stop waiting until it has. Even then, the snapshot holds no more than the data
-// that existed when it began. So that this holds for compressed strings too, a snapshot that has fallen behind queues
+// that existed when it began. So that this holds for compressed values too, a snapshot that has fallen behind queues
 // them as they are, and decompresses them when it writes them.
 
 const (
@@ -52,13 +54,13 @@ func (sn *Snapshot) Backlog() int64 {
 	return sn.s.RetiredMemory() + sn.copied.Load() + int64(sn.sink.QueuedBytes())
 }
 
-// copySize returns the bytes that it takes to queue e as a compressed string, or 0 if e should go to the sink now.
-func (sn *Snapshot) copySize(e entry.Entry) int64 {
+// copySize returns the bytes that it takes to queue e as a compressed value, or 0 if e should go to the sink now.
+func (sn *Snapshot) copySize(a *arena.Arena, e entry.Entry) int64 {
 	if !e.Compressed() {
 		return 0
 	}
-	size := len(e.Frame()) + frozenOverhead
-	if size >= e.StringLen() || sn.Backlog() < minRetiredLimit/2 {
+	size := len(e.Payload(a)) + frozenOverhead
+	if size >= types.PlainLen(a, e) || sn.Backlog() < minRetiredLimit/2 {
 		return 0
 	}
 	return int64(size + len(e.Key()))

@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/table"
+	"vermilion/internal/types"
 )
 
 const (
@@ -98,6 +99,10 @@ type Stripe struct {
 	settled   entry.Mark // the mark of the compression pass that has left nothing to do here; changes reset it
 	marks     stripeMarks
 	freeQueue []freeJob // values queued for background freeing
+
+	sweptTo     position     // see compress_sweep.go
+	sweptRounds atomic.Int64 // written under the lock
+
 	// waiting holds the queues of blocked commands, by key name.
 	waiting      map[string]*waitList
 	spareWaiting []*waitList // empty lists for reuse
@@ -233,6 +238,7 @@ func (s *Space) ConfigChanged() {
 	s.lfu = s.cfg.MaxmemoryPolicy&config.EvictLFU != 0
 	s.lrm = s.cfg.MaxmemoryPolicy&config.EvictLRM != 0
 	s.compression.configure(s.cfg)
+	s.unsettle()
 }
 
 // Replacements returns how often the whole content of the database has been flushed, swapped or reloaded. The caller
@@ -333,7 +339,7 @@ func (s *Space) MappedMemory(w *Worker) (n int64) {
 	return n
 }
 
-// EachArena calls f with the arena of each stripe, under the stripe's lock. f must not change anything.
+// EachArena calls f with the arena of each stripe, under the stripe's lock. f must not change any block.
 func (s *Space) EachArena(w *Worker, f func(a *arena.Arena)) {
 	s.readStripes(w, func(i int) { f(s.stripes[i].a) })
 }
@@ -343,4 +349,6 @@ func (s *Space) ResetStats() {
 	for _, w := range s.workers {
 		w.Stats = Stats{}
 	}
+	s.CompressionWork(s.gateHolder)
+	s.compression.work = types.CompressionWork{}
 }

@@ -113,7 +113,7 @@ func (db *DB) overwrite(w *Worker, k Key, s *entry.Shape, expiry int64) entry.En
 // necessary.
 func (db *DB) reshape(w *Worker, k Key, e entry.Entry, p table.Probe, s *entry.Shape) (entry.Entry, arena.Ref) {
 	hadExpiry := e.HasExpiry()
-	if e.Type() != entry.String || e.OutOfLine() || e.Compressed() {
+	if e.Type() != entry.String || e.OutOfLine() || e.CompressedString() {
 		db.unindexValue(w, k, e, p.Ref())
 		db.freeValue(w, k, e, w.s.cfg.LazyfreeLazyServerDel)
 	}
@@ -142,8 +142,10 @@ func (db *DB) String(w *Worker, k Key, e entry.Entry, scratch []byte) []byte {
 		return num.AppendInt(scratch[:0], e.Integer())
 	case e.OutOfLine():
 		return db.arena(k).View(e.Root(), e.StringLen())
-	case e.Compressed():
-		db.countRead(w, k, e)
+	case e.CompressedString():
+		if db.countRead(w, k, e) { // there may be no memory to expand it
+			return types.View(db.arena(k), e)
+		}
 		return w.decompress(db.arena(k), e)
 	default:
 		return e.Inline()
@@ -194,9 +196,8 @@ func (db *DB) Resize(w *Worker, k Key, e entry.Entry, n int) []byte {
 		var digits [20]byte
 		old := num.AppendInt(digits[:0], e.Integer())
 		e = db.SetRaw(w, k, old, entry.Raw, KeepExpiry)
-	case e.Compressed():
-		_, p := db.find(k)
-		e = db.expand(w, k, e, p)
+	case e.CompressedString():
+		e = db.expandForWrite(w, k, e)
 	}
 	oldLen := e.StringLen()
 	e.SetEncoding(entry.Raw)

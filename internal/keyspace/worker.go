@@ -94,8 +94,7 @@ type Stats struct {
 
 	ClusterIncompatible int64 // sampled commands that a cluster would refuse
 
-	Compressions, Decompressions   int64 // strings compressed, and decompressed for commands
-	CompressionNs, DecompressionNs int64 // CompressionNs includes training and the search for idle strings
+	CompressionNs int64 // includes training and the search for idle values
 
 	// These counters show how often a worker synchronizes with others; see DEBUG SYNC-COUNTS.
 	StripeLocks        int64 // acquisitions of a stripe's lock
@@ -116,10 +115,7 @@ func (s *Stats) Add(o *Stats) {
 	s.ExpiredElements += o.ExpiredElements
 	s.ExpiredElementsActive += o.ExpiredElementsActive
 	s.ClusterIncompatible += o.ClusterIncompatible
-	s.Compressions += o.Compressions
-	s.Decompressions += o.Decompressions
 	s.CompressionNs += o.CompressionNs
-	s.DecompressionNs += o.DecompressionNs
 	s.StripeLocks += o.StripeLocks
 	s.Commits += o.Commits
 	s.MemoryMeasurements += o.MemoryMeasurements

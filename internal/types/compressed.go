@@ -2,67 +2,43 @@ package types
 
 import (
 	"bytes"
-	"io"
 	"math"
 	"slices"
-	"sync"
+	"time"
 
 	"vermilion/internal/storage/arena"
 	"vermilion/internal/storage/compress"
 	"vermilion/internal/storage/entry"
 )
 
-// compressedStrings holds the dictionaries of an arena's compressed strings, each for as long as a string uses it. So
-// an entry and its arena are enough to read a value, even after the arena has left the keyspace.
-type compressedStrings struct {
-	dictionaries []dictionaryUse // indexed by Entry.Dictionary
+// compressedState is what an arena knows of its compressed values (compressed_value.go) and nodes (compressed_node.go).
+// It holds each dictionary for as long as a value uses it. So an entry and its arena are enough to read a value, even
+// after the arena has left the keyspace.
+type compressedState struct {
+	dictionaries []dictionaryUse // indexed by Payload.Dictionary
 	totals       CompressedTotals
+	nodes        int // the part of totals.Values that are nodes
+	addedNodes   int // see TakeAddedNodes
+
+	views [4]view // newest first
+	work  CompressionWork
 }
+
+func compressedIn(a *arena.Arena) *compressedState { return &stateOf(a).compressed }
 
 type dictionaryUse struct {
 	dictionary *compress.Dictionary
 	values     int // 0 if the element is free
 }
 
-// CompressedTotals describes a number of compressed strings.
-type CompressedTotals struct {
-	Values     int64
-	PlainBytes int64 // the sum of their lengths
-	Bytes      int64 // the sum of the lengths of their frames
-}
-
-func (t *CompressedTotals) count(e entry.Entry, sign int64) {
-	t.Values += sign
-	t.PlainBytes += sign * int64(e.StringLen())
-	t.Bytes += sign * int64(len(e.Frame()))
-}
-
-// AddArena adds the compressed strings of a to t. It appends their dictionaries to known, unless they are in it.
-func (t *CompressedTotals) AddArena(a *arena.Arena, known []*compress.Dictionary) []*compress.Dictionary {
-	state, ok := a.Attached.(*arenaState)
-	if !ok {
-		return known
-	}
-	t.Values += state.compressed.totals.Values
-	t.PlainBytes += state.compressed.totals.PlainBytes
-	t.Bytes += state.compressed.totals.Bytes
-	for _, use := range state.compressed.dictionaries {
-		if use.dictionary != nil && !slices.Contains(known, use.dictionary) {
-			known = append(known, use.dictionary)
-		}
-	}
-	return known
-}
-
-// SetFrame stores the value of e, a new compressed entry in a. The frame must have been made by d or, if d is nil, by
-// AppendInverted. An arena's strings may use up to 256 dictionaries.
-func SetFrame(a *arena.Arena, e entry.Entry, d *compress.Dictionary, frame []byte) {
-	copy(e.Frame(), frame)
-	retainDictionary(a, e, d)
+// A frame is the compressed form of a value or a node.
+type frame struct {
+	dictionary *compress.Dictionary // nil if data was made by AppendInverted
+	data       []byte
 }
 
 // AppendInverted appends the bitwise complement of b to dst. It stands in for compression in tests that need every
-// string in the compressed form, even those that are too short or too random.
+// value in the compressed form, even those that are too short or too random.
 func AppendInverted(dst, b []byte) []byte {
 	for _, c := range b {
 		dst = append(dst, ^c)
@@ -70,44 +46,116 @@ func AppendInverted(dst, b []byte) []byte {
 	return dst
 }
 
-// Decompress appends the value of e, a compressed string in a, to dst. It may overwrite the rest of dst's capacity.
-func Decompress(dst []byte, a *arena.Arena, e entry.Entry) []byte {
-	return decompressFrame(dst, dictionaryOf(a, e), e.Frame())
-}
-
-func decompressFrame(dst []byte, d *compress.Dictionary, frame []byte) []byte {
-	if d != nil {
-		return d.Decompress(dst, frame)
+func (f frame) plainLen() int {
+	if f.dictionary == nil {
+		return len(f.data)
 	}
-	return AppendInverted(dst, frame)
+	return compress.Len(f.data)
 }
 
-// copyFrame makes f a view of the compressed string e. It copies the frame, so writers need not know of it.
-func (f *Frozen) copyFrame(e entry.Entry) {
-	d, frame := dictionaryOf(f.a, e), bytes.Clone(e.Frame())
-	f.len = e.StringLen()
-	longFilter{f: f}.postpone(func(v LongVisitor) {
-		value := decompressFrame(nil, d, frame)
-		v.Flat(entry.String, io.NewSectionReader(bytes.NewReader(value), 0, int64(len(value))))
-	})
+// appendPlain appends the decompressed bytes to dst. It may overwrite the rest of dst's capacity.
+func (f frame) appendPlain(dst []byte) []byte {
+	if f.dictionary == nil {
+		return AppendInverted(dst, f.data)
+	}
+	return f.dictionary.Decompress(dst, f.data)
 }
 
-var plainBuffers = sync.Pool{New: func() any { return new([]byte) }}
-
-func visitCompressed(a *arena.Arena, e entry.Entry, v Visitor) {
-	buf := plainBuffers.Get().(*[]byte)
-	*buf = Decompress((*buf)[:0], a, e)
-	v.Text(*buf)
-	plainBuffers.Put(buf)
+// A view is a frame that was read recently, with its plain bytes. Both are on the Go heap and never change, so a reader
+// may keep the bytes for as long as it likes. Views are found by their content, so a write need not invalidate them.
+type view struct {
+	frame
+	plain []byte
 }
 
-func dictionaryOf(a *arena.Arena, e entry.Entry) *compress.Dictionary {
-	return stateOf(a).compressed.dictionaries[e.Dictionary()].dictionary
+// read returns the plain bytes of f, which must not be modified.
+func (c *compressedState) read(f frame) []byte {
+	for i := range c.views {
+		if v := &c.views[i]; v.dictionary == f.dictionary && bytes.Equal(v.data, f.data) {
+			return v.plain
+		}
+	}
+	n := len(f.data)
+	buf := make([]byte, n, n+f.plainLen()+compress.DecoderSlack)
+	copy(buf, f.data)
+	copy(c.views[1:], c.views[:])
+	c.views[0] = view{frame{f.dictionary, buf}, slices.Clip(c.decompress(buf[n:], f))}
+	return c.views[0].plain
 }
 
-// retainDictionary records that e, a compressed string in a, uses d.
-func retainDictionary(a *arena.Arena, e entry.Entry, d *compress.Dictionary) {
-	c := &stateOf(a).compressed
+// decompress is like frame.appendPlain, and counts the work.
+func (c *compressedState) decompress(dst []byte, f frame) []byte {
+	began := time.Now()
+	dst = f.appendPlain(dst)
+	c.work.Decompressions++
+	c.work.DecompressionTime += time.Since(began)
+	return dst
+}
+
+// DropViews releases the plain bytes that a keeps of the values that were read last.
+func DropViews(a *arena.Arena) { clear(compressedIn(a).views[:]) }
+
+// CompressionWork counts the values and nodes that were converted.
+type CompressionWork struct {
+	Compressions, Decompressions int64
+	DecompressionTime            time.Duration
+}
+
+// Add adds o to w.
+func (w *CompressionWork) Add(o CompressionWork) {
+	w.Compressions += o.Compressions
+	w.Decompressions += o.Decompressions
+	w.DecompressionTime += o.DecompressionTime
+}
+
+// TakeCompressionWork returns the work in a since the previous call.
+func TakeCompressionWork(a *arena.Arena) CompressionWork {
+	c := compressedIn(a)
+	work := c.work
+	c.work = CompressionWork{}
+	return work
+}
+
+// CompressedTotals describes a number of compressed values and nodes.
+type CompressedTotals struct {
+	Values     int64
+	PlainBytes int64 // the sum of their lengths
+	Bytes      int64 // the sum of the lengths of their frames
+	ViewBytes  int64 // see DropViews
+}
+
+func (t *CompressedTotals) count(f frame, sign int) {
+	t.Values += int64(sign)
+	t.PlainBytes += int64(sign * f.plainLen())
+	t.Bytes += int64(sign * len(f.data))
+}
+
+// AddArena adds the compressed values of a to t. It appends their dictionaries to known, unless they are in it.
+func (t *CompressedTotals) AddArena(a *arena.Arena, known []*compress.Dictionary) []*compress.Dictionary {
+	c := compressedIn(a)
+	t.Values += c.totals.Values
+	t.PlainBytes += c.totals.PlainBytes
+	t.Bytes += c.totals.Bytes
+	for _, v := range c.views {
+		t.ViewBytes += int64(cap(v.data))
+	}
+	for _, use := range c.dictionaries {
+		if use.dictionary != nil && !slices.Contains(known, use.dictionary) {
+			known = append(known, use.dictionary)
+		}
+	}
+	if c.nodes != 0 && !slices.Contains(known, nodeDictionary) {
+		known = append(known, nodeDictionary)
+	}
+	return known
+}
+
+func (c *compressedState) frameIn(p entry.Payload) frame {
+	return frame{c.dictionaries[p.Dictionary()].dictionary, p.Frame()}
+}
+
+// retain records that a new payload uses d.
+func (c *compressedState) retain(p entry.Payload, d *compress.Dictionary) {
 	i := slices.IndexFunc(c.dictionaries, func(use dictionaryUse) bool { return use.dictionary == d })
 	if i < 0 {
 		i = slices.IndexFunc(c.dictionaries, func(use dictionaryUse) bool { return use.values == 0 })
@@ -121,17 +169,16 @@ func retainDictionary(a *arena.Arena, e entry.Entry, d *compress.Dictionary) {
 	}
 	c.dictionaries[i].dictionary = d
 	c.dictionaries[i].values++
-	c.totals.count(e, 1)
-	e.SetDictionary(uint8(i))
+	p.SetDictionary(uint8(i))
+	c.totals.count(c.frameIn(p), 1)
 }
 
-// releaseDictionary undoes retainDictionary.
-func releaseDictionary(a *arena.Arena, e entry.Entry) {
-	c := &stateOf(a).compressed
-	use := &c.dictionaries[e.Dictionary()]
+// release undoes retain.
+func (c *compressedState) release(p entry.Payload) {
+	c.totals.count(c.frameIn(p), -1)
+	use := &c.dictionaries[p.Dictionary()]
 	use.values--
 	if use.values == 0 {
 		use.dictionary = nil
 	}
-	c.totals.count(e, -1)
 }

@@ -25,7 +25,8 @@ type IncrementalCopy struct {
 	maxUsed   int64 // the step ends when the destination arena uses this many bytes
 }
 
-// BeginCopy starts copying the value of e from srcArena to dstArena. The value must not be an inline string.
+// BeginCopy starts copying the value of e from srcArena to dstArena. The value must not be an inline string, and
+// only Copy can copy one that is compressed as a whole.
 func BeginCopy(dstArena, srcArena *arena.Arena, e entry.Entry) IncrementalCopy {
 	c := IncrementalCopy{dstArena: dstArena, srcArena: srcArena, src: Detach(e), dst: Detach(e)}
 	switch {
@@ -85,11 +86,15 @@ func (c *IncrementalCopy) Partial() Detached { return c.dst }
 // Copy copies the value of src, an entry in srcArena, to dst, an entry in dstArena. The two entries must have the same
 // type, encoding and layout.
 func Copy(dstArena *arena.Arena, dst entry.Entry, srcArena *arena.Arena, src entry.Entry) {
+	copyBlocks(dstArena, dst, srcArena, src)
+	if src.Compressed() {
+		compressedIn(dstArena).retain(dst.Payload(dstArena), frameOf(srcArena, src).dictionary)
+	}
+}
+
+func copyBlocks(dstArena *arena.Arena, dst entry.Entry, srcArena *arena.Arena, src entry.Entry) {
 	if src.Type() == entry.String && !src.OutOfLine() {
 		dst.CopyPayload(src)
-		if src.Compressed() {
-			retainDictionary(dstArena, dst, dictionaryOf(srcArena, src))
-		}
 		return
 	}
 	c := BeginCopy(dstArena, srcArena, src)

@@ -30,8 +30,13 @@
 //
 // A large value can be frozen (see Freeze), so that a snapshot can read it incrementally while commands keep modifying
 // it. Freezing uses copy-on-write. Code that modifies a large value in place must first call the matching hook:
-// preserveElement, excludeElement, List.preserveBlock, Stream.preservePack, Array.preserveSlice, Group.preservePending
+// preserveElement, excludeElement, List.beginEdit, Stream.preservePack, Array.preserveSlice, Group.preservePending
 // or PreserveBytes. Code that removes a value from its entry must use Free or TransferToSnapshot.
+//
+// # Compression
+//
+// A string, a hash or a JSON document may be compressed as a whole (compressed_value.go), and so may each inner node of
+// a list or stream (compressed_node.go). Readers get a decompressed copy from the usual accessors.
 //
 // # Field and member expiration
 //

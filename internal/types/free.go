@@ -10,6 +10,8 @@ type Detached struct {
 	Type     entry.Type
 	Encoding entry.Encoding
 	Root     arena.Ref
+
+	compressed bool // Root is an entry.Payload
 }
 
 // isMultiBlock reports whether values with the given type and encoding may own other blocks in addition to their root
@@ -20,7 +22,7 @@ func isMultiBlock(t entry.Type, enc entry.Encoding) bool {
 
 // Detach returns e's value as a Detached. It does not modify e.
 func Detach(e entry.Entry) Detached {
-	d := Detached{Type: e.Type(), Encoding: e.Encoding()}
+	d := Detached{Type: e.Type(), Encoding: e.Encoding(), compressed: e.CompressedRoot()}
 	if e.Type() != entry.String || e.OutOfLine() {
 		d.Root = e.Root()
 	}
@@ -31,8 +33,8 @@ func Detach(e entry.Entry) Detached {
 // snapshot takes ownership of the value and frees it later.
 func Free(a *arena.Arena, e entry.Entry) {
 	if e.Type() == entry.String && !e.OutOfLine() {
-		if e.Compressed() {
-			releaseDictionary(a, e)
+		if e.CompressedString() {
+			compressedIn(a).release(e.Payload(a))
 		}
 		return
 	}
@@ -55,6 +57,9 @@ func FreeStep(a *arena.Arena, d *Detached, n int) (done bool) {
 	}
 	if isMultiBlock(d.Type, d.Encoding) && !opsOf(d.Type, d.Encoding).free(a, d.Root, n) {
 		return false
+	}
+	if d.compressed {
+		compressedIn(a).release(entry.PayloadAt(a, d.Root))
 	}
 	a.Free(d.Root)
 	d.Root = 0

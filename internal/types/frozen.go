@@ -95,7 +95,7 @@ const (
 func ReadCost(a *arena.Arena, e entry.Entry) (cost int, tooLarge bool) {
 	switch {
 	case e.Compressed():
-		return elementCost + e.StringLen(), false
+		return elementCost + PlainLen(a, e), false
 	case e.Type() == entry.String && !e.OutOfLine():
 		return elementCost, false
 	case e.Type() == entry.String:
@@ -119,7 +119,7 @@ type arenaState struct {
 
 	untrimmed map[*vectors]struct{} // vector sets that hold memory which TrimVectorSets can release
 
-	compressed compressedStrings
+	compressed compressedState
 }
 
 func stateOf(a *arena.Arena) *arenaState {

@@ -18,7 +18,7 @@ import (
 //
 // Blocks added after the freeze are ignored, even if they reuse the ref of a recorded block.
 type frozenBlocks struct {
-	usedBytes func(a *arena.Arena, r arena.Ref) []byte // returns the used prefix of a block
+	prefix    int // the bytes before the node in each block
 	refs      []arena.Ref
 	next      int            // index in refs of the next block to read
 	preserved map[int][]byte // copies, by index in refs
@@ -30,10 +30,10 @@ type frozenBlocks struct {
 	shift uint8 // right shift that turns a hash into a slot index
 }
 
-func newFrozenBlocks(a *arena.Arena, t *tree.Tree, used func(a *arena.Arena, r arena.Ref) []byte) frozenBlocks {
+func newFrozenBlocks(a *arena.Arena, t *tree.Tree, prefix int) frozenBlocks {
 	size := bits.Len(uint(2*max(t.Len(), 1) - 1))
 	l := frozenBlocks{
-		usedBytes: used,
+		prefix:    prefix,
 		refs:      make([]arena.Ref, 0, t.Len()),
 		preserved: map[int][]byte{},
 		owned:     make([]uint64, (t.Len()+63)/64),
@@ -71,9 +71,17 @@ func (l *frozenBlocks) unchanged(r arena.Ref) (i int, ok bool) {
 
 // preserve saves a copy of block r if the block is in the unchanged state. It must be called before the block is
 // modified, moved or freed.
-func (l *frozenBlocks) preserve(a *arena.Arena, r arena.Ref) {
+func (l *frozenBlocks) preserve(a *arena.Arena, r arena.Ref) { l.preserveAs(a, r, r) }
+
+// blockPreserver is the part of frozenBlocks that compression needs.
+type blockPreserver interface {
+	// preserveAs is like preserve, but copies the block same, which has the same node in any form.
+	preserveAs(a *arena.Arena, r, same arena.Ref)
+}
+
+func (l *frozenBlocks) preserveAs(a *arena.Arena, r, same arena.Ref) {
 	if i, ok := l.unchanged(r); ok {
-		l.preserved[i] = bytes.Clone(l.usedBytes(a, r))
+		l.preserved[i] = bytes.Clone(usedBlock(a, same, l.prefix))
 	}
 }
 
@@ -93,22 +101,23 @@ func (l *frozenBlocks) takeOwnership(a *arena.Arena, r arena.Ref) bool {
 func (l *frozenBlocks) freeIfOwned(a *arena.Arena, i int) {
 	if l.isOwned(i) {
 		a.Retire(-a.Size(l.refs[i]))
-		a.Free(l.refs[i])
+		freeNode(a, l.refs[i], l.prefix)
 	}
 }
 
 // readBlocks passes blocks to visit until about limit elements have been read, and reports whether all blocks have been
 // read. visit must return the number of elements in the block.
-func (l *frozenBlocks) readBlocks(f *Frozen, limit int, visit func(b []byte) int) (done bool) {
+func (l *frozenBlocks) readBlocks(f *Frozen, limit int, visit func(prefix, pack []byte) int) (done bool) {
 	for n, size := 0, 0; n < limit && size < stepBytes && l.next < len(l.refs); l.next++ {
 		b, isPreserved := l.preserved[l.next]
 		if !isPreserved {
-			b = l.usedBytes(f.a, l.refs[l.next])
+			b = usedBlock(f.a, l.refs[l.next], l.prefix)
 		}
-		count := visit(b)
+		pack := node(b[l.prefix:]).pack(f.a)
+		count := visit(b[:l.prefix], pack)
 		f.numRead += count
 		n += count
-		size += len(b)
+		size += len(pack)
 		delete(l.preserved, l.next)
 		l.freeIfOwned(f.a, l.next)
 	}

@@ -14,11 +14,11 @@ func newFrozenList(a *arena.Arena, root arena.Ref) *frozenList {
 	if t == nil {
 		panic("BUG: types: cannot freeze a list with a single listpack")
 	}
-	return &frozenList{newFrozenBlocks(a, t, listBlock)}
+	return &frozenList{newFrozenBlocks(a, t, 0)}
 }
 
 func (l *frozenList) read(f *Frozen, limit int, v Visitor) (done bool) {
-	return l.readBlocks(f, limit, func(b []byte) int {
+	return l.readBlocks(f, limit, func(_, b []byte) int {
 		v.Block(b)
 		return listpack.NumElements(b)
 	})
@@ -35,7 +35,7 @@ func listReadCost(a *arena.Arena, root arena.Ref) (sum int) {
 		return hugeCost
 	}
 	t.Walk(a, func(it tree.Item) bool {
-		sum += a.Size(it.Ref)
+		sum += plainSize(a, it.Ref, 0)
 		return true
 	})
 	return sum
@@ -65,13 +65,6 @@ func (l List) preserveEnd(end ListEnd) {
 	}
 }
 
-// preserveIfContains preserves the listpack b at s if b contains val.
-func (l List) preserveIfContains(s *listCursor, b, val []byte) {
-	if l.e.Frozen() && listpack.Find(b, listpack.First(b), val, 0) != listpack.End {
-		l.preserveRef(l.ref(s))
-	}
-}
-
 func (l List) preserveRef(r arena.Ref) {
 	if f := l.frozenOf(); f != nil {
 		f.preserve(l.a, r)
@@ -88,7 +81,7 @@ func (l List) dropBlock(r arena.Ref) {
 			}
 		}
 	}
-	l.a.Free(r)
+	freeNode(l.a, r, 0)
 }
 
 // preserveLastBlock saves r, the only remaining listpack, for a running snapshot. It must be called before the list's

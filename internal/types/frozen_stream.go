@@ -68,7 +68,7 @@ type frozenStream struct {
 
 func newFrozenStream(a *arena.Arena, root arena.Ref) *frozenStream {
 	b := streamRootAt(a, root)
-	s := &frozenStream{frozenBlocks: newFrozenBlocks(a, &b.packs, packBlock), info: b.StreamInfo}
+	s := &frozenStream{frozenBlocks: newFrozenBlocks(a, &b.packs, masterSize), info: b.StreamInfo}
 	b.groups.Walk(a, func(it tree.Item) bool {
 		g := newFrozenGroup(a, it.Ref)
 		// Redis rejects files in which a group's entries-read exceeds the stream's entries-added. That can happen after
@@ -96,7 +96,7 @@ func streamReadCost(a *arena.Arena, root arena.Ref) (sum int) {
 		return hugeCost
 	}
 	b.packs.Walk(a, func(it tree.Item) bool {
-		sum += a.Size(it.Ref)
+		sum += plainSize(a, it.Ref, masterSize)
 		return true
 	})
 	b.groups.Walk(a, func(it tree.Item) bool {
@@ -138,7 +138,7 @@ func (s Stream) dropPack(r arena.Ref) {
 			return
 		}
 	}
-	s.a.Free(r)
+	freeNode(s.a, r, masterSize)
 }
 
 // frozenGroup returns the reader of the group in block r, or nil if no snapshot needs the group.
@@ -170,7 +170,8 @@ func (s *frozenStream) read(f *Frozen, limit int, v Visitor) (done bool) {
 
 func (s *frozenStream) readStream(f *Frozen, limit int, v StreamVisitor) (done bool) {
 	if !s.sentInfo {
-		if !s.readBlocks(f, limit, func(b []byte) int { return visitPack(b, v) }) || f.HasLong() {
+		visit := func(master, pack []byte) int { return visitPack(master, pack, v) }
+		if !s.readBlocks(f, limit, visit) || f.HasLong() {
 			return false
 		}
 		v.StreamInfo(s.info, len(s.groups))
@@ -212,11 +213,10 @@ func (s Stream) preserveIdempotency() {
 	}
 }
 
-// visitPack passes one pack to v and returns its number of live entries. b holds the 16-byte master ID, to which the
-// entries' IDs are relative, followed by the listpack.
-func visitPack(b []byte, v StreamVisitor) int {
-	pack := listAt(b, masterSize)
-	v.StreamPack(StreamID{Ms: binary.NativeEndian.Uint64(b), Seq: binary.NativeEndian.Uint64(b[8:])}, pack)
+// visitPack passes one pack to v and returns its number of live entries. master holds the 16-byte ID to which the
+// entries' IDs are relative.
+func visitPack(master, pack []byte, v StreamVisitor) int {
+	v.StreamPack(StreamID{Ms: binary.NativeEndian.Uint64(master), Seq: binary.NativeEndian.Uint64(master[8:])}, pack)
 	live, _ := streampack.Counts(pack)
 	return int(live)
 }

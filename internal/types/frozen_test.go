@@ -162,6 +162,7 @@ func (s *subject) put(name, value string) {
 
 // change applies one random operation to the value.
 func (s *subject) change() {
+	CompressNodes(s.a, s.e, NodePolicy{Depth: 1, Force: true}, rapid.IntRange(0, 20).Draw(s.t, "nodes"))
 	n := rapid.IntRange(0, 600).Draw(s.t, "n")
 	many := rapid.SampledFrom([]int{1, 1, 5, 100}).Draw(s.t, "many")
 	op := rapid.IntRange(0, 9).Draw(s.t, "op")

@@ -40,6 +40,9 @@ func (h Hash) table() *table.Table { return rootTable(h.a, h.e.Root()) }
 
 // pack returns the listpack for reading.
 func (h Hash) pack() []byte {
+	if h.e.CompressedRoot() {
+		return View(h.a, h.e)
+	}
 	r := h.e.Root()
 	return h.a.View(r, listpack.Bytes(h.a.View(r, listpack.EmptySize)))
 }
@@ -47,6 +50,7 @@ func (h Hash) pack() []byte {
 // mutablePack returns the listpack for writing. If a zero-copy reply has pinned the block, the listpack is first copied
 // to a new block. The capacity of the result extends to the end of the block.
 func (h Hash) mutablePack() []byte {
+	mustBePlain(h.e)
 	if r := h.e.Root(); h.a.IsPinned(r) {
 		h.e.SetRoot(h.a.Unshare(r))
 	}
@@ -299,6 +303,7 @@ func (h Hash) Delete(name []byte) bool {
 
 // convert converts a listpack to a hashtable.
 func (h Hash) convert() {
+	mustBePlain(h.e)
 	if h.e.Encoding() == entry.ListpackEx {
 		h.convertExpiring()
 		return

@@ -29,6 +29,7 @@ func (h Hash) Expiring() bool { return h.e.Encoding().Expiring() }
 
 // AllowExpiry converts the hash to an encoding that supports field expiration.
 func (h Hash) AllowExpiry() {
+	mustBePlain(h.e)
 	switch h.e.Encoding() {
 	case entry.Listpack:
 		h.convertToTriples()

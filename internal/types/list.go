@@ -86,7 +86,8 @@ type listTree struct {
 	countDelta int32        // actual element count minus the tree's total weight
 	ends       [2]arena.Ref // cached first and last blocks; 0 if not cached
 	gap        uint32       // offset of the listpack in ends[Head]; 0 if that block is not cached
-	tree       tree.Tree    // listpack blocks, weighted by element count
+	untried    untriedNodes
+	tree       tree.Tree // listpack blocks, weighted by element count
 }
 
 const treeMark = 0 // no listpack has size 0
@@ -214,11 +215,11 @@ func (p *listTree) drop(a *arena.Arena, end ListEnd) (done, underused bool) {
 func newListTree(a *arena.Arena) (arena.Ref, *tree.Tree) {
 	r := a.Alloc(int(unsafe.Sizeof(listTree{})))
 	p := (*listTree)(a.Ptr(r))
-	*p = listTree{mark: treeMark, tree: tree.New(tree.Weighted)}
+	*p = listTree{mark: treeMark, untried: allUntried, tree: tree.New(tree.Weighted)}
 	return r, &p.tree
 }
 
-// listBlock returns the listpack in block r. The capacity of the result extends to the end of the block.
+// listBlock returns the plain listpack in block r. The capacity of the result extends to the end of the block.
 func listBlock(a *arena.Arena, r arena.Ref) []byte { return listAt(wholeBlock(a, r), 0) }
 
 func wholeBlock(a *arena.Arena, r arena.Ref) []byte { return a.View(r, a.Size(r)) }
@@ -272,8 +273,24 @@ func (l List) ref(s *listCursor) arena.Ref {
 	return s.t.Ref(l.a, &s.c)
 }
 
-// pack returns the listpack at s. The capacity of the result extends to the end of the block.
-func (l List) pack(s *listCursor) []byte { return listBlock(l.a, l.ref(s)) }
+// pack returns the listpack at s. Unless it is compressed, the capacity of the result extends to the end of the block.
+func (l List) pack(s *listCursor) []byte { return nodeAt(l.a, l.ref(s), 0).pack(l.a) }
+
+// beginEdit must be called before the listpack at s is modified. It makes it plain, and returns its previous form.
+func (l List) beginEdit(s *listCursor) nodeForm {
+	l.preserveBlock(s)
+	if s.t == nil {
+		return plainNode
+	}
+	return l.nodes().expand(&s.c)
+}
+
+// endEdit compresses the listpack at s again, so that a command that edits many does not need the memory for all.
+func (l List) endEdit(s *listCursor, form nodeForm) {
+	if form != plainNode {
+		l.nodes().compress(&s.c, form == invertedNode)
+	}
+}
 
 // relocate records that the listpack at s has moved to block r.
 func (l List) relocate(s *listCursor, r arena.Ref) {
@@ -331,7 +348,7 @@ func (l List) shrink(s *listCursor, b []byte) {
 	}
 }
 
-// add prepends or appends val to b, the listpack at s.
+// add prepends or appends val to b, the plain listpack at s.
 func (l List) add(s *listCursor, b []byte, end ListEnd, val []byte, f ListFill) {
 	l.preserveBlock(s)
 	b = l.grow(s, b, listpack.InsertSize(b, val), f)
@@ -367,12 +384,16 @@ func (l List) convertToTree(s *listCursor) {
 	*s = listCursor{t: t, c: t.First(l.a)}
 }
 
-// collapseTree replaces the tree by a single listpack if the tree is empty or holds one small listpack. It must be
-// called after elements are removed.
+// collapseTree replaces the tree by a single listpack if the tree is empty or holds one small listpack. It also
+// keeps the ends plain, and must be called after elements are removed.
 func (l List) collapseTree() {
 	const small = 1 << 10 // in bytes; a listpack up to this size is not worth the memory overhead of a tree
 	t := l.tree()
-	if t == nil || t.Len() > 1 {
+	if t == nil {
+		return
+	}
+	l.nodes().expandEnds()
+	if t.Len() > 1 {
 		return
 	}
 	root, r := l.e.Root(), arena.Ref(0)
@@ -423,6 +444,7 @@ func (l List) Push(end ListEnd, val []byte, f ListFill) {
 	} else {
 		s.t.Append(l.a, it, nil)
 	}
+	l.nodes().noteAdded(end)
 }
 
 // The blocks at the ends of a tree reserve capacity for future elements.

@@ -8,7 +8,7 @@ import (
 // Set replaces element i with a copy of val. It requires 0 <= i < Len.
 func (l List) Set(i int, val []byte, f ListFill) {
 	s, offset := l.at(i)
-	l.preserveBlock(&s)
+	form := l.beginEdit(&s)
 	if r := l.ref(&s); l.a.IsPinned(r) {
 		l.relocate(&s, l.a.Unshare(r))
 	}
@@ -19,6 +19,7 @@ func (l List) Set(i int, val []byte, f ListFill) {
 	if size := listpack.ReplaceSize(b, pos, val); size < minPlainSize || listpack.NumElements(b) == 1 {
 		b = l.grow(&s, b, size, f)
 		l.shrink(&s, listpack.Replace(b, pos, val))
+		l.endEdit(&s, form)
 		return
 	}
 	l.insert(&s, pos, val, Tail, f)
@@ -40,7 +41,7 @@ func (l List) Insert(pivot, val []byte, side ListEnd, f ListFill) bool {
 // insert inserts val next to the element at pos in the listpack at s. It must split and merge listpacks exactly as
 // Redis does, because the listpack boundaries are visible in the output of DUMP.
 func (l List) insert(s *listCursor, pos int, val []byte, side ListEnd, f ListFill) {
-	l.preserveBlock(s)
+	form := l.beginEdit(s)
 	b := l.pack(s)
 	if f.allows(b, len(val)) {
 		b = l.grow(s, b, listpack.InsertSize(b, val), f)
@@ -50,19 +51,20 @@ func (l List) insert(s *listCursor, pos int, val []byte, side ListEnd, f ListFil
 			b = listpack.Insert(b, pos, val)
 		}
 		l.updateCount(s, b)
+		l.endEdit(s, form)
 		return
 	}
 	l.convertToTree(s)
+	l.nodes().noteInsertion(&s.c)
 	if (side == Tail && listpack.Next(b, pos) != listpack.End) || (side == Head && pos != listpack.First(b)) {
 		l.split(s, pos, val, side, f)
 		return
 	}
 	next := *s
-	if l.step(&next, side) {
-		if b := l.pack(&next); f.allows(b, len(val)) {
-			l.add(&next, b, 1-side, val, f)
-			return
-		}
+	if l.step(&next, side) && f.allows(l.pack(&next), len(val)) {
+		l.beginEdit(&next)
+		l.add(&next, l.pack(&next), 1-side, val, f)
+		return
 	}
 	l.trim(s, b) // release any capacity that the block has reserved for pushes at an end of the list
 	l.insertBlock(s, l.newBlock(val, 0), side)
@@ -151,13 +153,13 @@ func (l List) merge(t *tree.Tree, i int, f ListFill) bool {
 	if !f.allowsMerge(x, y) {
 		return false
 	}
-	l.preserveBlock(&s)
+	l.beginEdit(&s)
 	l.preserveBlock(&next)
-	x = l.grow(&s, x, listpack.MergeSize(x, y), f)
+	x = l.grow(&s, l.pack(&s), listpack.MergeSize(x, y), f)
 	x = listpack.Merge(x, y)
 	l.updateCount(&s, x)
 	l.trim(&s, x)
-	l.a.Free(l.ref(&next))
+	freeNode(l.a, l.ref(&next), 0)
 	t.Delete(l.a, &next.c, nil)
 	return true
 }
@@ -166,17 +168,10 @@ func (l List) merge(t *tree.Tree, i int, f ListFill) bool {
 // removed. The caller must delete the key if the list becomes empty.
 func (l List) Remove(end ListEnd, val []byte, count int) (removed int) {
 	for s := l.end(end); removed < count; {
-		b := l.pack(&s)
-		l.preserveIfContains(&s, b, val)
-		skip := 0 // matches to keep; removeMatches scans forward, so removing from the tail skips the early ones
-		if end == Tail {
-			skip = max(0, countMatches(b, val)-(count-removed))
-		}
-		b, n := removeMatches(b, val, skip, count-removed)
+		n, deleted := l.removeIn(&s, end, val, count-removed)
 		removed += n
-		// If afterRemove deletes the listpack, it also moves s to the next listpack toward the tail. A scan from the
-		// head has then already advanced and must not call step.
-		deleted := n > 0 && l.afterRemove(&s, b)
+		// Deleting the listpack moves s to the next one toward the tail. A scan from the head has then already advanced
+		// and must not call step.
 		if deleted && end == Head {
 			if s.t.AtEnd(l.a, &s.c) {
 				break
@@ -189,20 +184,37 @@ func (l List) Remove(end ListEnd, val []byte, count int) (removed int) {
 	return removed
 }
 
-// countMatches returns the number of elements of b that equal val.
-func countMatches(b, val []byte) (n int) {
-	for pos := listpack.Find(b, listpack.First(b), val, 0); pos != listpack.End; n++ {
+// removeIn implements Remove for the listpack at s, and reports whether it has deleted that listpack.
+func (l List) removeIn(s *listCursor, end ListEnd, val []byte, count int) (removed int, deleted bool) {
+	b := l.pack(s)
+	pos := listpack.Find(b, listpack.First(b), val, 0)
+	if pos == listpack.End {
+		return 0, false
+	}
+	if end == Tail { // removeMatches scans forward, so skip the early matches
+		for range countMatches(b, pos, val) - count {
+			pos = listpack.Find(b, listpack.Next(b, pos), val, 0)
+		}
+	}
+	form := l.beginEdit(s)
+	b, removed = removeMatches(l.pack(s), pos, val, count)
+	deleted = l.afterRemove(s, b)
+	if !deleted {
+		l.endEdit(s, form)
+	}
+	return removed, deleted
+}
+
+// countMatches returns the number of elements of b that equal val. The first one is at pos.
+func countMatches(b []byte, pos int, val []byte) (n int) {
+	for ; pos != listpack.End; n++ {
 		pos = listpack.Find(b, listpack.Next(b, pos), val, 0)
 	}
 	return n
 }
 
-// removeMatches removes up to limit elements of b that equal val. It leaves the first numSkip such elements in place.
-func removeMatches(b, val []byte, numSkip, limit int) (_ []byte, removed int) {
-	pos := listpack.Find(b, listpack.First(b), val, 0)
-	for ; numSkip > 0; numSkip-- {
-		pos = listpack.Find(b, listpack.Next(b, pos), val, 0)
-	}
+// removeMatches removes up to limit elements of b that equal val, starting with the one at pos.
+func removeMatches(b []byte, pos int, val []byte, limit int) (_ []byte, removed int) {
 	for pos != listpack.End && removed < limit {
 		n := 1 // length of this run of matches
 		for at := listpack.Next(b, pos); removed+n < limit && listpack.Compare(b, at, val); n++ {
@@ -233,16 +245,16 @@ func (l List) DeleteRange(start, count int) {
 	lastLen := int(t.Item(l.a, &last.c).Weight)
 	switch {
 	case i == j && (skip > 0 || offset+1 < lastLen):
-		l.preserveBlock(&first)
+		l.beginEdit(&first)
 		l.afterRemove(&first, listpack.DeleteRange(l.pack(&first), skip, count))
 		return
 	case offset+1 < lastLen:
-		l.preserveBlock(&last)
+		l.beginEdit(&last)
 		l.afterRemove(&last, listpack.DeleteRange(l.pack(&last), 0, offset+1))
 		j--
 	}
 	if skip > 0 {
-		l.preserveBlock(&first)
+		l.beginEdit(&first)
 		b := l.pack(&first)
 		l.afterRemove(&first, listpack.DeleteRange(b, skip, listpack.NumElements(b)))
 		i++

@@ -10,7 +10,7 @@ import (
 // list's top-level block.
 func freeList(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	t := syncedTree(a, root)
-	return t == nil || t.FreeStep(a, n, func(it tree.Item) { a.Free(it.Ref) })
+	return t == nil || t.FreeStep(a, n, func(it tree.Item) { freeNode(a, it.Ref, 0) })
 }
 
 // listFreeEffort returns the number of listpacks in a list.
@@ -21,16 +21,9 @@ func listFreeEffort(a *arena.Arena, root arena.Ref) int {
 	return 1
 }
 
-func copyListpack(dstArena, srcArena *arena.Arena, src arena.Ref) arena.Ref {
-	b := listBlock(srcArena, src)
-	r := dstArena.Alloc(len(b))
-	copy(dstArena.View(r, len(b)), b)
-	return r
-}
-
 func newListCopy(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
 	if syncedTree(srcArena, root) == nil {
-		return copyListpack(dstArena, srcArena, root)
+		return copyNode(dstArena, srcArena, root, 0)
 	}
 	r, _ := newListTree(dstArena)
 	return r
@@ -39,7 +32,7 @@ func newListCopy(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
 func copyList(c *IncrementalCopy) (done bool) {
 	src := syncedTree(c.srcArena, c.src.Root)
 	return src == nil || c.copyItems(src, syncedTree(c.dstArena, c.dst.Root), nil, func(r arena.Ref) arena.Ref {
-		return copyListpack(c.dstArena, c.srcArena, r)
+		return copyNode(c.dstArena, c.srcArena, r, 0)
 	})
 }
 

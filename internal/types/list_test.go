@@ -23,6 +23,8 @@ type listModel struct {
 	empty int64 // bytes in use without the list
 	fill  ListFill
 	want  []string
+
+	compression NodePolicy
 }
 
 func newListModel(t testing.TB, fill ListFill) *listModel {
@@ -165,8 +167,11 @@ func (m *listModel) check() {
 		used += int64(t.Bytes())
 		i := 0
 		t.Walk(m.a, func(it tree.Item) bool {
-			b := listBlock(m.a, it.Ref)
-			m.checkBlock(b, int(it.Weight), i == 0 || i == t.Len()-1)
+			n, atEnd := nodeAt(m.a, it.Ref, 0), i == 0 || i == t.Len()-1
+			if atEnd && n.form() != plainNode {
+				m.t.Fatalf("node %d of %d is compressed", i, t.Len())
+			}
+			m.checkBlock(n.pack(m.a), int(it.Weight), atEnd)
 			i++
 			used += int64(m.a.Size(it.Ref))
 			return true
@@ -201,7 +206,7 @@ func (m *listModel) checkBlock(b []byte, count int, atEnd bool) {
 func (m *listModel) free() {
 	m.t.Helper()
 	Free(m.a, m.l.e)
-	if m.a.Used() != m.empty {
+	if m.a.Used() != m.empty || compressedIn(m.a).totals != (CompressedTotals{}) {
 		m.t.Fatalf("leaked %d bytes", m.a.Used()-m.empty)
 	}
 }
@@ -241,6 +246,7 @@ func (m *listModel) run(ops []byte) {
 		if n := m.l.Len(); n != len(m.want) {
 			m.t.Fatalf("Len() = %d, want %d", n, len(m.want))
 		}
+		CompressNodes(m.a, m.l.e, m.compression, int(ops[1]%8))
 		if ops[3]%3 == 0 { // only sometimes, because checking syncs the list's tree
 			m.check()
 		}
@@ -259,6 +265,9 @@ func TestListAgainstSlice(t *testing.T) {
 					ops[i] = byte(rng.Uint32())
 				}
 				newListModel(t, fill).run(ops)
+				m := newListModel(t, fill)
+				m.compression = NodePolicy{Depth: 1 + int(seed%2), Force: true}
+				m.run(ops)
 			})
 		}
 	}

@@ -108,11 +108,17 @@ func SaveLargeObject(t entry.Type, value *io.SectionReader, to object.LongWriter
 }
 
 // Object returns the bytes of a single-block object. Call BeforeObjectWrite before modifying them.
-func Object(a *arena.Arena, e entry.Entry) []byte { return a.View(e.Root(), a.Size(e.Root())) }
+func Object(a *arena.Arena, e entry.Entry) []byte {
+	if e.CompressedRoot() {
+		return View(a, e)
+	}
+	return a.View(e.Root(), a.Size(e.Root()))
+}
 
 // BeforeObjectWrite must be called before bytes [from, to) of the single-block object in e are modified. It preserves
 // them for a running snapshot.
 func BeforeObjectWrite(a *arena.Arena, e entry.Entry, from, to int) {
+	mustBePlain(e)
 	if e.Frozen() {
 		PreserveBytes(a, e, from, to)
 	}
@@ -128,6 +134,7 @@ func NewObject(a *arena.Arena, size int) arena.Ref {
 // ResizeObject reallocates the single-block object in e to hold size bytes, keeping its contents, and returns the new
 // block. An object must not be shrunk while a snapshot is reading it.
 func ResizeObject(a *arena.Arena, e entry.Entry, size int) []byte {
+	mustBePlain(e)
 	r := a.Realloc(e.Root(), a.Size(e.Root()), size)
 	if r != e.Root() {
 		MoveRoot(a, e, r)

@@ -233,7 +233,7 @@ func visitString(a *arena.Arena, e entry.Entry, v Visitor) {
 		v.Text(num.AppendInt(digits[:0], e.Integer()))
 	case e.OutOfLine():
 		v.Text(a.View(e.Root(), e.StringLen()))
-	case e.Compressed():
+	case e.CompressedString():
 		visitCompressed(a, e, v)
 	default:
 		v.Text(e.Inline())
@@ -273,7 +273,7 @@ func zsetUsage(a *arena.Arena, root arena.Ref, numSamples int) int {
 
 func listUsage(a *arena.Arena, root arena.Ref, numSamples int) int {
 	if t := syncedTree(a, root); t != nil {
-		return treeUsage(a, t, numSamples)
+		return nodesUsage(a, t, numSamples)
 	}
 	return 0
 }

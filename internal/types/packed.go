@@ -58,6 +58,8 @@ func (t *TempZSet) AppendNew(member []byte, score float64) bool {
 
 // ListBuilder builds a list from whole listpacks and individual elements. The caller must call Take or Free.
 type ListBuilder struct {
+	Compression NodePolicy // applied while the list grows, so that it never needs its plain size
+
 	a        *arena.Arena
 	fill     ListFill
 	packs    []tree.Item
@@ -82,7 +84,18 @@ func (t *ListBuilder) Len() (n int) {
 func (t *ListBuilder) AppendPack(pack []byte) {
 	t.closePack()
 	weight := uint32(listpack.NumElements(pack))
-	t.packs = append(t.packs, tree.Item{Ref: NewPacked(t.a, pack), Weight: weight})
+	t.add(tree.Item{Ref: NewPacked(t.a, pack), Weight: weight})
+}
+
+func (t *ListBuilder) add(it tree.Item) {
+	t.packs = append(t.packs, it)
+	if depth := t.Compression.Depth; depth > 0 && len(t.packs) > 2*depth {
+		inner := &t.packs[len(t.packs)-1-depth]
+		if r := compressNode(t.a, inner.Ref, 0, t.Compression.Force); r != 0 {
+			t.a.Free(inner.Ref)
+			inner.Ref = r
+		}
+	}
 }
 
 // Append appends a copy of an element.
@@ -94,7 +107,7 @@ func (t *ListBuilder) Append(val []byte) {
 		size := listpack.EmptySize + listpack.EncodedSize(val)
 		r := t.a.Alloc(size)
 		listpack.Append(listpack.New(t.a.View(r, size)), val)
-		t.packs = append(t.packs, tree.Item{Ref: r, Weight: 1})
+		t.add(tree.Item{Ref: r, Weight: 1})
 		return
 	}
 	if t.openPack == nil {
@@ -129,6 +142,6 @@ func (t *ListBuilder) Take() arena.Ref {
 // Free frees the list. t must not be used afterwards.
 func (t *ListBuilder) Free() {
 	for _, it := range t.packs {
-		t.a.Free(it.Ref)
+		freeNode(t.a, it.Ref, 0)
 	}
 }

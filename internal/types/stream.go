@@ -54,6 +54,7 @@ type streamRoot struct {
 	packs  tree.Tree // ordered by master ID; each item is a block of [master ID: 16 bytes][pack]
 	groups tree.Tree // ordered by name
 	StreamInfo
+	untried untriedNodes
 
 	// Settings and state with which XADD IDMP detects duplicate entries; see stream_idempotency.go.
 	iidSeconds uint32
@@ -66,7 +67,7 @@ const masterSize = int(unsafe.Sizeof(StreamID{}))
 // NewStream allocates an empty stream and returns its root.
 func NewStream(a *arena.Arena) arena.Ref {
 	r := a.Alloc(int(unsafe.Sizeof(streamRoot{})))
-	*streamRootAt(a, r) = streamRoot{}
+	*streamRootAt(a, r) = streamRoot{untried: allUntried}
 	return r
 }
 
@@ -113,13 +114,9 @@ func masterAt(a *arena.Arena, r arena.Ref) *StreamID { return (*StreamID)(a.Ptr(
 // its master ID.
 func masterHint(a *arena.Arena, r arena.Ref) uint64 { return masterAt(a, r).Ms }
 
-// packAt returns the pack in block r. The capacity of the result extends to the end of the block.
-func packAt(a *arena.Arena, r arena.Ref) []byte { return listAt(wholeBlock(a, r), masterSize) }
-
-// packBlock returns the used prefix of block r: the master ID and the pack.
-func packBlock(a *arena.Arena, r arena.Ref) []byte {
-	return a.View(r, masterSize+len(packAt(a, r)))
-}
+// packAt returns the pack in block r. Unless it is compressed, the capacity of the result extends to the end of the
+// block.
+func packAt(a *arena.Arena, r arena.Ref) []byte { return nodeAt(a, r, masterSize).pack(a) }
 
 // packFor returns a cursor at the pack whose range covers id. ok is false if id precedes all packs.
 func (s Stream) packFor(id StreamID) (c tree.Cursor, ok bool) {
@@ -178,6 +175,7 @@ func (s Stream) appendNewPack(id StreamID, pairs [][]byte) {
 	*masterAt(s.a, r) = id
 	b := streampack.New(s.a.Bytes(r, size)[masterSize:], pairs)
 	packs.Append(s.a, tree.Item{Ref: r}, masterHint)
+	s.nodes().noteAdded(Tail)
 	if packs.Len() <= manyBlocks { // a small stream may never grow, so reserve nothing
 		c := packs.Last(s.a)
 		s.resize(&c, b, len(b))
@@ -193,21 +191,34 @@ func (s Stream) resize(c *tree.Cursor, b []byte, size int) []byte {
 		return b
 	}
 	r := s.a.Alloc(masterSize + size)
-	copy(s.a.View(r, masterSize+len(b)), packBlock(s.a, old))
+	copy(s.a.View(r, masterSize+len(b)), usedBlock(s.a, old, masterSize))
 	s.a.Free(old)
 	packs.Replace(s.a, c, r, masterHint)
 	return packAt(s.a, r)
 }
 
-// reserveForDelete returns the pack at c, first moving it to a larger block if a deletion might not fit. A deletion can
-// make a pack grow slightly: the entry is only flagged as deleted, and the pack's count of deleted entries may need a
-// longer encoding.
-func (s Stream) reserveForDelete(c *tree.Cursor) []byte {
-	b := packAt(s.a, s.root().packs.Ref(s.a, c))
-	if len(b)+streampack.MaxDeleteGrowth > cap(b) {
-		b = s.resize(c, b, len(b)+streampack.MaxDeleteGrowth)
+// deleteIn lets del delete entries in the pack at c. It first moves the pack to a larger block if a deletion might not
+// fit. A deletion can make a pack grow slightly: the entry is only flagged as deleted, and the pack's count of deleted
+// entries may need a longer encoding.
+func (s Stream) deleteIn(c *tree.Cursor, del func(pack []byte, master StreamID)) {
+	s.preservePack(c)
+	nodes := s.nodes()
+	n, master := nodes.at(c), *masterAt(s.a, nodes.t.Ref(s.a, c))
+	b, form := n.pack(s.a), n.form()
+	size := len(b) + streampack.MaxDeleteGrowth
+	if form == plainNode {
+		if size > cap(b) {
+			b = s.resize(c, b, size)
+		}
+		del(b, master)
+		return
 	}
-	return b
+	edited := make(node, size)
+	del(edited[:copy(edited, b)], master)
+	if edited.liveEntries() != n.liveEntries() {
+		nodes.expandTo(c, edited.pack(s.a))
+		nodes.compress(c, form == invertedNode) // as in List.endEdit
+	}
 }
 
 // Has reports whether an entry with the given ID exists.
@@ -263,16 +274,17 @@ func (s Stream) Delete(id StreamID) bool {
 	root := s.root()
 	c, _ := s.packFor(id)
 	r := root.packs.Ref(s.a, &c)
-	if live, _ := streampack.Counts(packAt(s.a, r)); live == 1 {
+	if nodeAt(s.a, r, masterSize).liveEntries() == 1 {
 		root.packs.Delete(s.a, &c, masterHint)
 		s.dropPack(r)
+		s.nodes().expandEnds()
 	} else {
-		s.preservePack(&c)
-		b := s.reserveForDelete(&c)
-		it := streampack.Entries(b, *masterAt(s.a, root.packs.Ref(s.a, &c)))
-		for it.Next() && it.ID != id {
-		}
-		streampack.Delete(b, &it.Entry)
+		s.deleteIn(&c, func(pack []byte, master StreamID) {
+			it := streampack.Entries(pack, master)
+			for it.Next() && it.ID != id {
+			}
+			streampack.Delete(pack, &it.Entry)
+		})
 	}
 	root.Length--
 	if root.MaxDeleted.Less(id) {

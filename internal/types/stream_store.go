@@ -14,7 +14,7 @@ import (
 // top-level block.
 func freeStream(a *arena.Arena, root arena.Ref, n int) (done bool) {
 	b := streamRootAt(a, root)
-	if !b.packs.FreeStep(a, n, func(it tree.Item) { a.Free(it.Ref) }) {
+	if !b.packs.FreeStep(a, n, func(it tree.Item) { freeNode(a, it.Ref, masterSize) }) {
 		return false
 	}
 	for b.groups.Len() > 0 {
@@ -71,7 +71,7 @@ func newStreamCopy(dstArena, srcArena *arena.Arena, root arena.Ref) arena.Ref {
 func copyStream(c *IncrementalCopy) (done bool) {
 	src, dst := streamRootAt(c.srcArena, c.src.Root), streamRootAt(c.dstArena, c.dst.Root)
 	return c.copyItems(&src.packs, &dst.packs, masterHint, func(r arena.Ref) arena.Ref {
-		return NewPacked(c.dstArena, packBlock(c.srcArena, r))
+		return copyNode(c.dstArena, c.srcArena, r, masterSize)
 	}) && c.copyGroups(&src.groups, &dst.groups)
 }
 
@@ -163,7 +163,7 @@ func copyProducers(dstArena, srcArena *arena.Arena, r arena.Ref) arena.Ref {
 // listpacks that hold the entries) and extrapolates.
 func streamUsage(a *arena.Arena, root arena.Ref, numSamples int) int {
 	b := streamRootAt(a, root)
-	n := treeUsage(a, &b.packs, numSamples) + b.groups.Bytes() + producersUsage(a, b.producers, numSamples)
+	n := nodesUsage(a, &b.packs, numSamples) + b.groups.Bytes() + producersUsage(a, b.producers, numSamples)
 	b.groups.Walk(a, func(it tree.Item) bool {
 		g := groupAt(a, it.Ref)
 		n += a.Size(it.Ref) + treeUsage(a, &g.pending, numSamples) + treeUsage(a, &g.consumers, numSamples) +
@@ -182,6 +182,8 @@ func streamUsage(a *arena.Arena, root arena.Ref, numSamples int) int {
 type TempStream struct {
 	Stream
 	tempEntry
+	Compression NodePolicy // as in ListBuilder
+
 	last     StreamID // ID of the last entry loaded so far
 	group    Group
 	consumer Consumer
@@ -226,6 +228,8 @@ func (t *TempStream) AppendPack(master StreamID, pack []byte) bool {
 	*masterAt(t.a, r) = master
 	offheap.Move(t.a.View(r, masterSize+len(pack))[masterSize:], pack)
 	root.packs.Append(t.a, tree.Item{Ref: r}, masterHint)
+	t.nodes().noteAdded(Tail)
+	CompressNodes(t.a, t.e, t.Compression, 1)
 	return true
 }
 

@@ -180,10 +180,11 @@ func TestStreamAgainstSlice(t *testing.T) {
 		m.limit = rapid.SampledFrom([]StreamLimits{{Entries: 1}, {Entries: 5}, {Bytes: 100}, {Bytes: 4096, Entries: 100}, {}}).Draw(t, "limits")
 		for range rapid.IntRange(0, 150).Draw(t, "steps") {
 			m.step()
+			CompressNodes(a, s.e, NodePolicy{Depth: 1, Force: true}, rapid.IntRange(0, 3).Draw(t, "nodes"))
 			m.check()
 		}
 		free()
-		if a.Used() != before {
+		if a.Used() != before || compressedIn(a).nodes != 0 {
 			t.Fatalf("leaked %d bytes", a.Used()-before)
 		}
 	})

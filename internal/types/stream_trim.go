@@ -28,12 +28,14 @@ func (s Stream) Trim(t StreamTrim) (removed int64, last StreamID) {
 	c := root.packs.First(s.a)
 	for !root.packs.AtEnd(s.a, &c) && (t.ByID || root.Length > t.MaxLen) {
 		r := root.packs.Ref(s.a, &c)
-		b, master := packAt(s.a, r), *masterAt(s.a, r)
-		live, _ := streampack.Counts(b)
+		live, master := nodeAt(s.a, r, masterSize).liveEntries(), *masterAt(s.a, r)
 		if (t.Limit != 0 && removed+live > t.Limit) || maxReadID.Less(master) {
 			break
 		}
-		covered := t.covers(root, master, b)
+		covered := root.Length-uint64(live) >= t.MaxLen
+		if t.ByID {
+			covered = s.endsBefore(&c, t.MinID)
+		}
 		if !covered && t.Approx && t.Refs == KeepRefs {
 			break
 		}
@@ -55,19 +57,21 @@ func (s Stream) Trim(t StreamTrim) (removed int64, last StreamID) {
 		}
 	}
 	if removed > 0 {
+		s.nodes().expandEnds()
 		s.updateFirst()
 	}
 	return removed, last
 }
 
-// covers reports whether every entry of the pack b is old enough to be trimmed under t.MinID or t.MaxLen.
-func (t *StreamTrim) covers(root *streamRoot, master StreamID, b []byte) bool {
-	if t.ByID {
-		last := streampack.EntriesBack(b, master)
-		return last.Next() && last.ID.Less(t.MinID)
+// endsBefore reports whether every entry of the pack at c has a lower ID than id.
+func (s Stream) endsBefore(c *tree.Cursor, id StreamID) bool {
+	packs := &s.root().packs
+	if next := *c; packs.Next(s.a, &next) && !id.Less(*masterAt(s.a, packs.Ref(s.a, &next))) {
+		return true // without decompressing the pack
 	}
-	live, _ := streampack.Counts(b)
-	return root.Length-uint64(live) >= t.MaxLen
+	r := packs.Ref(s.a, c)
+	last := streampack.EntriesBack(packAt(s.a, r), *masterAt(s.a, r))
+	return last.Next() && last.ID.Less(id)
 }
 
 // trimPack marks entries at the start of the pack at c as deleted, as far as t requires, and returns their number. It
@@ -88,8 +92,8 @@ func (s Stream) trimPack(c *tree.Cursor, t StreamTrim, lastID *StreamID) (remove
 			return allowed
 		}
 	}
-	s.preservePack(c)
-	b := s.reserveForDelete(c)
-	_, removed = streampack.Trim(b, *masterAt(s.a, root.packs.Ref(s.a, c)), limit, minID, canDelete)
+	s.deleteIn(c, func(pack []byte, master StreamID) {
+		_, removed = streampack.Trim(pack, master, limit, minID, canDelete)
+	})
 	return removed
 }

@@ -122,10 +122,10 @@ func (s VectorSet) Node(name []byte) (n hnsw.Node, ok bool) {
 	if !ok {
 		return 0, false
 	}
-	return nodeAt(s.a, p.Ref()), true
+	return graphNodeAt(s.a, p.Ref()), true
 }
 
-func nodeAt(a *arena.Arena, r arena.Ref) hnsw.Node {
+func graphNodeAt(a *arena.Arena, r arena.Ref) hnsw.Node {
 	return hnsw.Node(binary.LittleEndian.Uint32(pairAt(a, r).value()))
 }
 
@@ -192,7 +192,7 @@ func (s VectorSet) Add(name []byte, vector []float32, attributes []byte, efConst
 		s.afterChange()
 		return true
 	}
-	old := nodeAt(s.a, p.Ref())
+	old := graphNodeAt(s.a, p.Ref())
 	if attributes == nil {
 		attributes = pairAt(s.a, p.Ref()).value()[nodeSize:]
 	}
@@ -255,7 +255,7 @@ func (s VectorSet) Remove(name []byte) bool {
 		return false
 	}
 	r := p.Ref()
-	n := nodeAt(s.a, r)
+	n := graphNodeAt(s.a, r)
 	s.preserve(n)
 	s.attributeBytes -= len(pairAt(s.a, r).value()[nodeSize:])
 	if len(pairAt(s.a, r).value()) > nodeSize {
@@ -283,7 +283,7 @@ func (s VectorSet) SetAttributes(name, attributes []byte) bool {
 	if !ok {
 		return false
 	}
-	n := nodeAt(s.a, p.Ref())
+	n := graphNodeAt(s.a, p.Ref())
 	s.preserve(n)
 	s.replace(p, name, attributes, n)
 	s.afterChange()
@@ -328,7 +328,7 @@ func (s VectorSet) Sample(rng *rand.Rand, n int) []hnsw.Node {
 			r := s.table().Random(s.a, rng)
 			if _, dup := seen[r]; !dup {
 				seen[r] = struct{}{}
-				all = append(all, nodeAt(s.a, r))
+				all = append(all, graphNodeAt(s.a, r))
 			}
 		}
 		return all

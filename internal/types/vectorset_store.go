@@ -195,7 +195,7 @@ func (vectorSetBlocks) BeginCopy(dstArena, srcArena *arena.Arena, root arena.Ref
 func (vectorSetBlocks) ContinueCopy(step object.CopyStep) (done bool) {
 	v := vectorsAt(step.Into, step.Dst)
 	done = copyEntries(step, hashPair, func(r arena.Ref) (arena.Ref, uint64) {
-		p, n := pairAt(step.From, r), nodeAt(step.From, r)
+		p, n := pairAt(step.From, r), graphNodeAt(step.From, r)
 		moved := newPair(step.Into, p.field(), p.value())
 		v.insertName(step.Into, moved)
 		v.setElement(step.Into, n, moved)

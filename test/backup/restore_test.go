@@ -323,22 +323,18 @@ func TestOutputToStdout(t *testing.T) {
 	}
 }
 
-func TestRestoreWithCompressedValues(t *testing.T) {
-	// Not parallel, for the same reason as TestRestoreNeedsNoServerLog.
-	s, v, value := newScript(t, format.Single), newViewer(t, oracle.Ours(t)), strings.Repeat("compressible", 20)
-	s.log(format.Single, 1, "SET k "+value)
-	wrapper := filepath.Join(t.TempDir(), "server")
-	text := fmt.Sprintf("#!/bin/sh\necho \"$@\" >\"$0.args\"\nexec %q \"$@\"\n", oracle.Ours(t).Path)
-	check(t, os.WriteFile(wrapper, []byte(text), 0o700))
-	s.into(v, "--compress-values", "--server", wrapper)
-	v.want(t, "GET k", "$"+strconv.Quote(value))
-	if args, err := os.ReadFile(wrapper + ".args"); !bytes.Contains(args, []byte("--value-compression yes")) {
-		t.Errorf("the temporary server has the arguments %q, %v", args, err)
+func TestRestoreAdoptsCompressionFromTheLog(t *testing.T) {
+	t.Parallel()
+	bin := oracle.Ours(t)
+	bin.Compresses = false
+	s, v, value := newScript(t, format.Single), newViewer(t, bin), strings.Repeat("compressible", 20)
+	s.log(format.Single, 1, "REPLCONF capa value-compression-yes", "SET k "+value)
+	if file := s.must("restore", "--output", "-"); rdb.PeekAux(file)[rdb.AuxCompression] == "" {
+		t.Error("the file has no mark")
 	}
-
-	check(t, os.Remove(wrapper+".args"))
-	s.must("verify", "--compress-values", "--server", wrapper)
-	if args, err := os.ReadFile(wrapper + ".args"); !bytes.Contains(args, []byte("--value-compression yes")) {
-		t.Errorf("the temporary server of verify has the arguments %q, %v", args, err)
+	s.into(v)
+	v.want(t, "GET k", "$"+strconv.Quote(value))
+	if setting := v.c.Must(t, "CONFIG", "GET", "value-compression"); string(setting.Elems[1].Text) != "yes" {
+		t.Errorf("the target has %s", setting)
 	}
 }

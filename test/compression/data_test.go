@@ -1,16 +1,13 @@
 package compression
 
 import (
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"os"
 	"slices"
 	"strconv"
 	"testing"
-	"time"
 
-	"vermilion/internal/tools/remote"
 	"vermilion/test/oracle"
 )
 
@@ -81,7 +78,7 @@ func (d dataset) args(more ...string) []string {
 	}, more)
 }
 
-// write stores the dataset. If the server has a maxmemory, write gives its background pass time to make room.
+// write stores the dataset.
 func (d dataset) write(c *oracle.Client) error {
 	const batchSize = 200
 	rng := rand.New(rand.NewPCG(3, 4))
@@ -92,9 +89,6 @@ func (d dataset) write(c *oracle.Client) error {
 			}
 		}
 		for written, key := int64(0), 0; written < d.maxmemory*17/10/int64(len(kinds)); {
-			if err := awaitFreeMemory(c); err != nil {
-				return err
-			}
 			var request []byte
 			for range batchSize {
 				value := generate(rng)
@@ -113,23 +107,6 @@ func (d dataset) write(c *oracle.Client) error {
 		}
 	}
 	return nil
-}
-
-// awaitFreeMemory waits until a tenth of maxmemory is free.
-func awaitFreeMemory(c *oracle.Client) error {
-	for limit := time.Now().Add(time.Minute); time.Now().Before(limit); time.Sleep(10 * time.Millisecond) {
-		reply, err := c.Do("INFO", "memory")
-		if err != nil {
-			return err
-		}
-		info := remote.ParseInfo(string(reply.Text))
-		used, _ := strconv.Atoi(info["used_memory"])
-		maxmemory, _ := strconv.Atoi(info["maxmemory"])
-		if maxmemory == 0 || used < maxmemory*9/10 {
-			return nil
-		}
-	}
-	return errors.New("the background pass frees no memory")
 }
 
 // fill stores the dataset and returns its digest.

@@ -16,17 +16,8 @@ func TestEstimate(t *testing.T) {
 	if err := (dataset{maxmemory: 6 << 20, oneDB: true}).write(redis.Client(t)); err != nil {
 		t.Fatal(err)
 	}
-	redis.Client(t).Must(t, "SAVE")
-	output, err := oracle.ToolCommand(t, "redis-check-rdb", "--stats", "--json", filepath.Join(redis.Dir, "dump.rdb")).
-		Output()
-	if err != nil {
-		t.Fatal(err)
-	}
-	var report struct{ Compression map[string]float64 }
-	if err := json.Unmarshal(output, &report); err != nil {
-		t.Fatal(err)
-	}
-	estimate := report.Compression["compression_saved_bytes"]
+	report := estimateFor(t, redis)
+	estimate := report["compression_saved_bytes"]
 
 	c := startIn(t, redis.Dir).Client(t)
 	info := func(field string) float64 {
@@ -36,8 +27,39 @@ func TestEstimate(t *testing.T) {
 	plain := info("used_memory")
 	c.Must(t, "CONFIG", "SET", "value-compression", "yes", "value-compression-idle-seconds", "0")
 	oracle.Eventually(t, "the server saves what was estimated", func() bool {
-		return info("compressed_values") == report.Compression["compressed_values"] &&
+		return info("compressed_values") == report["compressed_values"] &&
 			math.Abs(info("compression_saved_bytes")-estimate) < 0.05*estimate &&
 			math.Abs(plain-info("used_memory")-estimate) < 0.15*estimate
 	})
+}
+
+func TestEstimateOfCollections(t *testing.T) {
+	skipIfEager(t)
+	for _, shape := range shapes {
+		s := start(t)
+		shape.store(t, s.Client(t), 2000)
+		estimate := estimateFor(t, s)
+		c := startIn(t, s.Dir, "--value-compression", "yes").Client(t)
+		wantInfo(t, c, "compressed_values", int64(estimate["compressed_values"]))
+		wantInfo(t, c, "compressed_values_plain_bytes", int64(estimate["compressed_values_plain_bytes"]))
+		oracle.Eventually(t, shape.name+" takes what was estimated", func() bool {
+			return math.Abs(float64(c.InfoInt(t, "compressed_values_bytes"))/estimate["compressed_values_bytes"]-1) < 0.2
+		})
+	}
+}
+
+// estimateFor saves the data of a server, and returns what redis-check-rdb says about its compression.
+func estimateFor(t *testing.T, s *oracle.Server) map[string]float64 {
+	t.Helper()
+	s.Client(t).Must(t, "SAVE")
+	output, err := oracle.ToolCommand(t, "redis-check-rdb", "--stats", "--json", filepath.Join(s.Dir, "dump.rdb")).
+		Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var report struct{ Compression map[string]float64 }
+	if err := json.Unmarshal(output, &report); err != nil {
+		t.Fatal(err)
+	}
+	return report.Compression
 }

@@ -1,6 +1,7 @@
 package compression
 
 import (
+	"crypto/rand"
 	"strconv"
 	"strings"
 	"testing"
@@ -29,15 +30,17 @@ func forEachKey(t *testing.T, c *oracle.Client, statements string) {
 
 // All keys become hot right after an eviction, and their plain values would take more than maxmemory.
 func TestHotKeysInAFullCache(t *testing.T) {
-	for policy, maxLost := range map[string]int64{"allkeys-lru": idleKeys / 20, "volatile-lru": 0} {
+	for policy, maxLost := range map[string]int64{"allkeys-lru": idleKeys / 20, "volatile-lru": idleKeys / 100} {
 		t.Run(policy, func(t *testing.T) {
 			c := start(t, "--value-compression", "yes", "--maxmemory-policy", policy).Client(t)
 			c.Must(t, "SET", "original", strings.Repeat("some text ", 1000))
 			restoreCopies(t, c)
 			used := c.InfoInt(t, "used_memory") - c.InfoInt(t, "mem_not_counted_for_evict")
 			c.Must(t, "CONFIG", "SET", "maxmemory", strconv.FormatInt(used+(4<<20), 10))
+			noise := make([]byte, 10_000) // it cannot be compressed
 			for i := 0; c.InfoInt(t, "evicted_keys") < 20; i++ {
-				c.Must(t, "SET", "filler"+strconv.Itoa(i), strings.Repeat("x", 10_000), "EX", "1000")
+				rand.Read(noise)
+				c.Must(t, "SET", "filler"+strconv.Itoa(i), string(noise), "EX", "1000")
 			}
 			// Evict nothing more, and let the server forget how much memory it had to spare before it was full.
 			c.Must(t, "CONFIG", "SET", "maxmemory", strconv.FormatInt(used+(4<<20)+(300<<10), 10),

@@ -74,7 +74,7 @@ func Object(c *command.Ctx) {
 	text := fmt.Appendf(nil, "Value at:%p refcount:1 encoding:%s serializedlength:%d lru:%d lru_seconds_idle:%d",
 		e.Key(), e.EncodingName(), serializedLength(c, k, e), e.Clock(), idle)
 	if e.Compressed() {
-		text = fmt.Appendf(text, " compressed_length:%d", len(e.Frame()))
+		text = fmt.Appendf(text, " compressed_length:%d", len(e.Payload(c.DB.Arena(k)).Frame()))
 	}
 	if e.Encoding() == entry.QuickList {
 		text = appendListNodes(text, c.Cfg, types.ListOf(c.DB.Arena(k), e))
@@ -82,8 +82,7 @@ func Object(c *command.Ctx) {
 	c.Status(string(text))
 }
 
-// appendListNodes appends Redis's quicklist fields for a list. ql_compressed only reflects the configuration, because
-// nodes are never compressed.
+// appendListNodes appends Redis's quicklist fields for a list. As there, ql_compressed reflects the configuration.
 func appendListNodes(dst []byte, cfg *config.Config, l types.List) []byte {
 	nodes, bytes := 0, 0
 	l.Blocks(func(pack []byte) {
@@ -109,13 +108,11 @@ func Listpack(c *command.Ctx) {
 	case e.IsNil():
 		c.Error(command.ErrNoSuchKey)
 		return
-	case e.Encoding() != entry.Listpack && e.Encoding() != entry.ListpackEx:
+	case e.PlainEncoding() != entry.Listpack && e.PlainEncoding() != entry.ListpackEx:
 		c.Error("ERR Not a listpack encoded object.")
 		return
 	}
-	a := c.DB.Arena(k)
-	b := a.View(e.Root(), listpack.Bytes(a.View(e.Root(), listpack.EmptySize)))
-	printListpack(b)
+	printListpack(types.Packed(c.DB.Arena(k), e))
 	c.Status("Listpack structure printed on stdout")
 }
 
@@ -162,6 +159,9 @@ func HTStatsKey(c *command.Ctx) {
 	case e.IsNil():
 		c.Error(command.ErrNoSuchKey)
 		return
+	case e.Encoding() != e.PlainEncoding():
+		types.Expand(c.DB.Arena(k), e)
+		c.DB.Compress(c.W, k)
 	case e.Encoding() != entry.HashTable && e.Encoding() != entry.HashTableEx && e.Encoding() != entry.SkipList:
 		c.Error("ERR The value stored at the specified key is not represented using an hash table")
 		return

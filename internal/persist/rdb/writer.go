@@ -168,6 +168,9 @@ func (w *Writer) Header(i Info) {
 	}
 }
 
+// AuxCompression is the auxiliary field whose presence marks the data of a server with value-compression.
+const AuxCompression = "value-compression"
+
 // AuxIndex is the auxiliary field that holds the commands that create a search index. Other servers ignore it.
 const AuxIndex = "search-index"
 

@@ -290,6 +290,7 @@ func (b *builder) Element(e []byte) error {
 func (b *builder) listToBuild() *types.ListBuilder {
 	if b.list == nil {
 		b.storage.list = types.NewListBuilder(b.a, types.ListFill(b.cfg.ListMaxListpackSize))
+		b.storage.list.Compression = keyspace.NodePolicy(b.cfg, entry.List)
 		b.list = &b.storage.list
 	}
 	return b.list

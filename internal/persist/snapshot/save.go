@@ -163,7 +163,7 @@ func (s *Saver) Written() int64 {
 func (s *Saver) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	defer crash.GuardKey(e.Key())
 	key := s.space.Key(e.Key())
-	re, ok := s.chooseEncoding(key.Name, e.Type(), e.Encoding(), types.FeaturesOf(a, e))
+	re, ok := s.chooseEncoding(key.Name, e.Type(), e.PlainEncoding(), types.FeaturesOf(a, e))
 	if !ok {
 		return
 	}
@@ -180,7 +180,7 @@ func (s *Saver) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 
 func (s *Saver) directKey(w *keyspace.Worker, db int, a *arena.Arena, e entry.Entry) {
 	defer crash.GuardKey(e.Key())
-	re, ok := s.chooseEncoding(e.Key(), e.Type(), e.Encoding(), types.FeaturesOf(a, e))
+	re, ok := s.chooseEncoding(e.Key(), e.Type(), e.PlainEncoding(), types.FeaturesOf(a, e))
 	if !ok {
 		return
 	}

@@ -2,8 +2,10 @@ package snapshot
 
 import (
 	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/commands"
 	"vermilion/internal/persist/rdb"
+	"vermilion/internal/storage/entry"
 	"vermilion/internal/storage/listpack"
 	"vermilion/internal/types"
 )
@@ -176,6 +178,7 @@ func defaultIdempotency(cfg *config.Config) types.IdempotencySettings {
 func (b *builder) streamToBuild() *types.TempStream {
 	if b.stream == nil {
 		b.storage.stream = types.NewTempStream(b.a)
+		b.storage.stream.Compression = keyspace.NodePolicy(b.cfg, entry.Stream)
 		b.stream = &b.storage.stream
 		b.stream.SetIdempotency(defaultIdempotency(b.cfg))
 	}

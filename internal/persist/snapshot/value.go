@@ -128,7 +128,7 @@ func (re rdbEncoding) writeValue(w *rdb.Writer, a *arena.Arena, e entry.Entry) {
 	case re.blobEncoding != entry.Raw:
 		w.Blob(types.Packed(a, e))
 		return
-	case e.Type() == entry.String && !e.OutOfLine() && !e.Compressed(): // unlike Visit, this does not allocate
+	case e.Type() == entry.String && !e.OutOfLine() && !e.CompressedString(): // unlike Visit, this does not allocate
 		w.String(e.Inline())
 		return
 	case e.Type() != entry.String && re.rdbType != rdb.TypeModule2:
@@ -221,7 +221,7 @@ func appendDump(dst []byte, a *arena.Arena, e entry.Entry, o rdb.WriteOptions, c
 		defer compressors.Put(w)
 	}
 	w.Append(dst)
-	re, version := oldestEncoding(e.Type(), e.Encoding(), types.FeaturesOf(a, e), rdb.VersionMin)
+	re, version := oldestEncoding(e.Type(), e.PlainEncoding(), types.FeaturesOf(a, e), rdb.VersionMin)
 	w.Type(re.rdbType)
 	if canonical && re.rdbType == rdb.TypeModule2 {
 		types.VisitCanonical(a, e, valueWriter{w: w, rdbType: re.rdbType})

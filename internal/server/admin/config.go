@@ -133,6 +133,9 @@ func (a *Admin) configSet(s *engine.Session, c *command.Ctx) {
 		c.Error(err.Error())
 		return
 	}
+	for _, p := range pairs {
+		a.engine.NoteConfigured(p.Name)
+	}
 	c.OK()
 	// After "appendonly no", delay the reply until the AOF is closed, so that a BGSAVE can follow immediately.
 	for _, end := range a.persist.PendingAOFCloses() {

@@ -171,10 +171,14 @@ func (a *Applier) begin() {
 // intercept handles the commands of a stream that do not go through dispatch, and reports whether c is one of them.
 func (a *Applier) intercept(c *command.Ctx, row *cmdtable.Row) bool {
 	a.wrote = a.wrote || mayChangeData(row)
+	if on, ok := replication.ParseCompressionMark(c.Args); ok {
+		a.applyCompressionMark(on)
+		return true
+	}
 	if row != replconfRow {
 		return false
 	}
-	a.link.Acknowledge() // the only REPLCONF that a master sends is GETACK
+	a.link.Acknowledge() // the only other REPLCONF that a master sends is GETACK
 	a.session.appendPendingPush(c)
 	return true
 }

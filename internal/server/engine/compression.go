@@ -2,21 +2,21 @@ package engine
 
 import "vermilion/internal/keyspace"
 
-// CatchUpCompression keeps the commands of a log or another server from filling memory with values that have had no
-// time to become idle. w has just run such commands, and is inside the gate without stripe locks. allocatedBefore is
-// what w.Allocated was before them.
-func (e *Engine) CatchUpCompression(w *keyspace.Worker, allocatedBefore int64) {
+// CatchUpCompression keeps commands from filling memory with values that have had no time to become idle. w has just
+// run some, and is inside the gate without stripe locks. allocatedBefore is what w.Allocated was before them. isReplay
+// says that they came from a log or another server.
+func (e *Engine) CatchUpCompression(w *keyspace.Worker, allocatedBefore int64, isReplay bool) {
 	if e.Cfg.ValueCompression {
-		w.CatchUpCompression(w.Allocated-allocatedBefore, e.spareMemory)
+		w.CatchUpCompression(w.Allocated-allocatedBefore, isReplay, e.spareMemory)
 	}
 }
 
 // watchMemoryFit registers the warnings about data that may fit into maxmemory only when it is compressed.
 func (e *Engine) watchMemoryFit() {
-	e.Hooks.LoadingEnded = append(e.Hooks.LoadingEnded, e.warnIfOverMaxmemory)
+	e.Hooks.LoadingEnded = append(e.Hooks.LoadingEnded, e.checkMemoryFit)
 	e.Hooks.RoleChanged = append(e.Hooks.RoleChanged, func() {
 		if !e.IsReplica() {
-			e.warnIfOverMaxmemory()
+			e.checkMemoryFit()
 		}
 	})
 	e.Cfg.OnChange(func() error {
@@ -25,22 +25,19 @@ func (e *Engine) watchMemoryFit() {
 	}, "value-compression")
 }
 
-// warnIfOverMaxmemory is called when the server has received its data from elsewhere. A small excess is normal for a
+// checkMemoryFit is called when the server has received its data from elsewhere. A small excess is normal for a
 // cache that was full.
-func (e *Engine) warnIfOverMaxmemory() {
+func (e *Engine) checkMemoryFit() {
+	e.compression.holdsEviction.Store(false)
 	if e.Cfg.Maxmemory == 0 {
 		return
 	}
 	excess := e.MemoryOverLimit()
-	if excess <= int64(e.Cfg.Maxmemory/20) {
+	if excess <= int64(e.Cfg.Maxmemory/20) || e.holdEviction(excess) {
 		return
 	}
-	advice := ""
-	if !e.Cfg.ValueCompression {
-		advice = " If the data comes from a server with value-compression, turn that on here too and load it again."
-	}
 	e.Log.Warningf("WARNING: The data exceeds maxmemory by %.2f Mb. As a master, this server will evict keys or "+
-		"refuse writes, depending on maxmemory-policy.%s", float64(excess)/(1<<20), advice)
+		"refuse writes, depending on maxmemory-policy.", float64(excess)/(1<<20))
 }
 
 func (e *Engine) warnIfPlainDataExceedsMaxmemory() {

@@ -11,6 +11,7 @@ func (e *Engine) watchConfig() {
 	cfg := e.Cfg
 	e.watchKeyspaceConfig()
 	e.watchMemoryFit()
+	e.watchCompressionSetting()
 	cfg.OnChange(func() error {
 		for _, l := range e.Loops {
 			l.loadConfig()
@@ -119,6 +120,6 @@ func (e *Engine) watchKeyspaceConfig() {
 		e.Space.ConfigChanged()
 		e.resetMemoryBudgets()
 		return nil
-	}, "maxmemory", "maxmemory-policy",
+	}, "maxmemory", "maxmemory-policy", "list-compress-depth",
 		"value-compression", "value-compression-idle-seconds", "value-compression-eager")
 }

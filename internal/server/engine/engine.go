@@ -55,7 +55,8 @@ type Engine struct {
 	Counters    counters
 	Diagnostics diagnostics
 
-	builtin *cmdtable.Table // see BuiltinCommands
+	builtin     *cmdtable.Table // see BuiltinCommands
+	compression compressionSetting
 
 	// These slices are indexed by command ID (cmdtable.Row.ID).
 	handlers        []command.Handler

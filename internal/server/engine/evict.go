@@ -22,6 +22,7 @@ func (l *Loop) PerformEvictions() bool {
 	if l.Engine.IsReplica() && l.Engine.Cfg.ReplicaIgnoreMaxmemory { // eviction is up to the master
 		return true
 	}
+	l.Engine.reviewEvictionHold()
 	if l.budgetIsCurrent() {
 		if l.overBudget() <= 0 {
 			return true
@@ -63,8 +64,8 @@ func (l *Loop) evict(excessBytes func() int64) bool {
 		started = true // the deadline applies only after the first step, so that every call makes progress
 		return excess
 	})
-	if timedOut {
-		fits = l.Worker.Space().HasEvictableKeys(l.Worker) // otherwise the cron may be unable to finish
+	if space := l.Engine.Space; timedOut { // the cron must be able to finish
+		fits = space.CanCompressMore() || space.HasEvictableKeys(l.Worker)
 	}
 	l.Engine.Counters.OverLimit.record(timedOut || !fits)
 	if len(l.Worker.Ready) != 0 {
@@ -155,10 +156,20 @@ func (c *cron) evictSome() (more bool) {
 	return more
 }
 
-// evictKeys is keyspace.Space.Evict. It also records that a replica has dropped keys that its master still has.
+// evictKeys is keyspace.Space.Evict, once compression cannot help. It also records that a replica has dropped keys that
+// its master still has.
 func (e *Engine) evictKeys(w *keyspace.Worker, excessBytes func() int64) (fits bool) {
+	if e.Space.CompressToFit(w, excessBytes) {
+		return true
+	}
+	if e.reviewEvictionHold() {
+		return false
+	}
 	before := w.Stats.Evicted
 	fits = e.Space.Evict(w, excessBytes)
+	if !fits {
+		w.SweepAfterRefusal()
+	}
 	if w.Stats.Evicted != before && e.IsReplica() {
 		e.Changes.NoteGap()
 	}

@@ -104,6 +104,7 @@ func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 		mark := len(c.Buf)
 		l.runQueued(s, c, q.row)
 		l.recordSize(s, q.row, c.Args, RequestSize(c.Args), c.ReplySize(mark))
+		l.Worker.EndCommand()
 		now := l.Clock.Now()
 		l.CountCalls(s, q.row, c.Args, 1, max(now-began, 0))
 		began = now

@@ -416,9 +416,7 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		dirty, allocated := l.Worker.Dirty, l.Worker.Allocated
 		end, loggedOut := l.runBatch(s, in, consumed)
 		l.Worker.Commit()
-		if s.isReplicationSource() || l.Worker.HasRestored() {
-			l.Engine.CatchUpCompression(l.Worker, allocated)
-		}
+		l.Engine.CatchUpCompression(l.Worker, allocated, s.isReplicationSource())
 		switch {
 		case s.halted():
 			consumed = end

@@ -5,12 +5,15 @@ import (
 	"time"
 
 	"vermilion/internal/base/process"
+	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/arena"
 )
 
 // UsedMemory returns used_memory for INFO: the data, the clients, the replication backlog, the memory that subsystems
 // report, and the memory in use at startup.
-func (e *Engine) UsedMemory() int64 { return e.Space.UsedMemory() + e.memoryOutsideKeyspace() }
+func (e *Engine) UsedMemory() int64 {
+	return e.Space.UsedMemory() + e.memoryOutsideKeyspace() + e.Counters.ExportBuffer.Load()
+}
 
 func (e *Engine) memoryOutsideKeyspace() int64 {
 	clients, _ := e.ClientMemory()
@@ -37,7 +40,8 @@ func (e *Engine) MemoryOverLimit() int64 {
 // memory that will soon be released as a result of earlier deletions, and the few megabytes that compression needs, so
 // that compressing or reading a value never evicts another.
 func (e *Engine) NotCountedMemory() int64 {
-	return e.Space.RetiredMemory() - e.countedReplyMemory() + e.notCountedOutsideKeyspace()
+	return e.Space.RetiredMemory() - e.countedReplyMemory() + e.notCountedOutsideKeyspace() +
+		e.Counters.ExportBuffer.Load()
 }
 
 func (e *Engine) notCountedOutsideKeyspace() int64 {
@@ -53,13 +57,13 @@ func (e *Engine) notCountedOutsideKeyspace() int64 {
 // gate.
 func (e *Engine) retainedLimit() int64 { return max(0, -e.MemoryOverLimit()) + e.Space.RetiredLimit() }
 
-// spareMemory returns the bytes that may be spent on keeping hot strings uncompressed. It leaves a tenth of maxmemory
+// spareMemory returns the bytes that may be spent on keeping hot values uncompressed. It leaves a tenth of maxmemory
 // for writes or, without maxmemory, half of the physical memory. It also leaves half of each stripe, in which
-// compressed strings need new slabs before the old ones are empty. The caller must be inside the gate.
+// compressed values need new slabs before the old ones are empty. The caller must be inside the gate.
 func (e *Engine) spareMemory() int64 {
 	inStripes := e.Space.SpareStripeMemory()
 	if e.Cfg.Maxmemory != 0 {
-		return min(inStripes, -e.MemoryOverLimit()-int64(e.Cfg.Maxmemory/10))
+		return min(inStripes, -e.MemoryOverLimit()-int64(e.Cfg.Maxmemory/keyspace.ReserveDivisor))
 	}
 	return min(inStripes, process.MemoryLimit()/2-e.UsedMemory())
 }

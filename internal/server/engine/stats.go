@@ -144,6 +144,10 @@ type counters struct {
 	StartMemory      int64
 	// the netpoll counters at the last CONFIG RESETSTAT; written with the gate held exclusively
 	pollAtReset netpoll.Stats
+
+	// ExportBuffer is the number of bytes that a slot migration has queued for its target. Like the buffers of
+	// replicas, they are used memory that causes no eviction.
+	ExportBuffer atomic.Int64
 }
 
 // NoteFailure records a failure unless there was an earlier one, of which it may be only a consequence.

@@ -64,6 +64,9 @@ func (l *Loop) RefuseIfStripeFull(s *Session, c *command.Ctx, row *cmdtable.Row)
 			size += len(a) + argumentOverhead
 		}
 	}
+	if row.Cats&cmdtable.CatJSON != 0 { // a write expands all of its documents
+		size += c.DB.CompressedSaving(c.Keys)
+	}
 	if largeResult {
 		size += c.DB.CombinedSize(c.Keys)
 	}

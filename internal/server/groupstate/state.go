@@ -67,6 +67,15 @@ func (st *State) Init() {
 	st.initialUsersSum = xxh3.Hash(st.users.Snapshot())
 }
 
+// Start is Registry.Start. It also completes the initial settings, because the data with which this node may found the
+// group can have turned on value-compression since Init.
+func (st *State) Start() {
+	const name = "value-compression"
+	st.settings.group[name] = st.engine.Cfg.Get(name)[0].Value
+	st.engine.LeaveCompressionToGroup()
+	st.Registry.Start()
+}
+
 // InitialUsersSum returns a checksum of the users that Init has found. Any goroutine may call it.
 func (st *State) InitialUsersSum() uint64 { return st.initialUsersSum }
 

@@ -68,7 +68,7 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("slave_expires_tracked_keys", int64(o.space.LocalExpiries(i.Worker)))
 	i.Nums(0, "active_defrag_hits", "active_defrag_misses",
 		"active_defrag_key_hits", "active_defrag_key_misses", "total_active_defrag_time", "current_active_defrag_time")
-	infoCompressionWork(i, &o.census.keys)
+	o.infoCompressionWork(i)
 	i.Num("tracking_total_keys", o.tracking.Table.Keys.Load())
 	i.Num("tracking_total_items", o.tracking.Table.Items.Load())
 	i.Num("tracking_total_prefixes", o.tracking.Prefixes.Count.Load())
@@ -181,11 +181,12 @@ func (o *Observer) infoCommandStats(i *infotext.Writer) {
 }
 
 // infoCompressionWork writes the counters of value compression.
-func infoCompressionWork(i *infotext.Writer, keys *keyspace.Stats) {
-	i.Num("total_compressions", keys.Compressions)
-	i.Num("total_decompressions", keys.Decompressions)
-	i.Num("compression_cpu_milliseconds", keys.CompressionNs/1e6)
-	i.Num("decompression_cpu_milliseconds", keys.DecompressionNs/1e6)
+func (o *Observer) infoCompressionWork(i *infotext.Writer) {
+	work := o.space.CompressionWork(i.Worker)
+	i.Num("total_compressions", work.Compressions)
+	i.Num("total_decompressions", work.Decompressions)
+	i.Num("compression_cpu_milliseconds", o.census.keys.CompressionNs/1e6)
+	i.Num("decompression_cpu_milliseconds", work.DecompressionTime.Milliseconds())
 }
 
 // infoCommands writes the per-command statistics. If withSlowlog is set, it includes the slow log statistics.

@@ -38,6 +38,7 @@ type migration struct {
 	copy       bool
 	replace    bool
 	auth       []string // the AUTH command with its arguments, or nil
+	compress   bool     // the target should turn on value-compression
 
 	keys        []keyspace.Key // the requested keys that exist on this server
 	accepted    []keyspace.Key // the keys that the target has restored
@@ -60,6 +61,7 @@ func (p *Migrator) migrate(s *engine.Session, c *command.Ctx) {
 		c.Status("NOKEY")
 		return
 	}
+	m.compress = c.Cfg.Sharded() && s.Loop.Engine.MarksCompression()
 	failure := m.run(c, p)
 	if !m.copy && len(m.accepted) != 0 {
 		s.Loop.Engine.Departures.Record(func() { m.deleteAccepted(c) })
@@ -157,18 +159,29 @@ func (m *migration) exchange(c *command.Ctx, t *listen.Link) (failure string, er
 	if t.DB != m.db {
 		setup = append(setup, []string{"SELECT", strconv.FormatInt(m.db, 10)})
 	}
+	required := len(setup)
+	if m.compress && !t.Compresses { // only once, because CONFIG SET stops all threads of the target
+		setup = append(setup, []string{"CONFIG", "SET", "value-compression", "yes"})
+	}
 	for chunk := range slices.Chunk(m.request(c, setup), 64<<10) {
 		if err := t.Send(chunk); err != nil {
 			return errMigrateWrite, err
 		}
 	}
 	t.DB = m.db
-	for range setup {
+	for range required {
 		if _, err := m.receive(t); err != nil {
 			return errMigrateRead, err
 		}
 	}
 	setupOK := m.targetError == "" // if AUTH or SELECT failed, the keys were rejected or went to the wrong database
+	if len(setup) > required {
+		reply, err := t.Receive() // a refusal, as from Redis or Valkey, does not stop the migration
+		if err != nil {
+			return errMigrateRead, err
+		}
+		t.Compresses = !reply.IsError()
+	}
 	for _, k := range m.keys {
 		ok, err := m.receive(t)
 		if err != nil {

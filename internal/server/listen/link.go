@@ -19,6 +19,8 @@ type Link struct {
 	// PeerAlive, if not nil, replaces the read timeouts: a read waits for as long as PeerAlive returns true.
 	PeerAlive func() bool
 	DB        int64 // the database selected on the connection; maintained by the caller
+	// Compresses is set by the caller once the peer has turned on value-compression.
+	Compresses bool
 
 	address           string
 	replies           *resp.Reader

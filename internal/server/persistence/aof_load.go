@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/snapshot"
+	"vermilion/internal/replication"
 	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/engine"
 )
@@ -41,6 +42,10 @@ func (p *Persistence) newReplayer(w *keyspace.Worker) *replayer {
 
 // run executes the next command. Commands inside a transaction are queued until EXEC.
 func (r *replayer) run(args [][]byte) error {
+	if on, ok := replication.ParseCompressionMark(args); ok { // even if rename-command has hidden REPLCONF
+		exclusively(r.w, func() { r.persist.engine.AdoptCompression(on) })
+		return nil
+	}
 	row := r.lookup(args)
 	switch {
 	case row == nil || !r.persist.engine.Implements(row):
@@ -152,7 +157,7 @@ func (r *replayer) enter(lock cmdtable.LockClass) {
 
 func (r *replayer) leave(lock cmdtable.LockClass) {
 	r.w.Unlock()
-	r.persist.engine.CatchUpCompression(r.w, r.allocated)
+	r.persist.engine.CatchUpCompression(r.w, r.allocated, true)
 	if r.exclusive {
 		return
 	}

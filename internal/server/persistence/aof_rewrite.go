@@ -11,8 +11,10 @@ import (
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/snapshot"
+	"vermilion/internal/replication"
 	"vermilion/internal/server/engine"
 )
 
@@ -119,7 +121,11 @@ func (p *Persistence) preservedAOFName() string {
 // the gate exclusively.
 func (p *Persistence) newBaseEncoder(w *keyspace.Worker) snapshotEncoder {
 	if !p.cfg.AofUseRdbPreamble {
-		return snapshot.NewCommandSaver(p.space, w, p.cfg, p.engine.Hooks.Sections.Commands())
+		commands := p.engine.Hooks.Sections.Commands()
+		if p.engine.MarksCompression() {
+			commands = resp.AppendCommandArgs(commands, replication.CompressionMark(true))
+		}
+		return snapshot.NewCommandSaver(p.space, w, p.cfg, commands)
 	}
 	info := p.FileInfo()
 	info.AOFBase, info.Repl = true, false

@@ -179,9 +179,9 @@ func (p *Persistence) loadFrom(
 		defer end()
 		command = run
 	}
-	records := recordLoader{p, state, liveWorker, mode == loadMerge}
-	var empty atomic.Int64
 	space := workers[0].Space()
+	records := recordLoader{p, state, space, liveWorker, mode == loadMerge}
+	var empty atomic.Int64
 	skipper := invalidKeys{log: p.log}
 	stats, err = snapshot.Load(space, in, snapshot.LoadOptions{
 		Invalid:      skipper.handler(p.cfg.RdbSkipInvalidKeys && mode != loadReplica),
@@ -222,6 +222,7 @@ func (p *Persistence) loadFrom(
 type recordLoader struct {
 	persist *Persistence
 	state   *Loading
+	space   *keyspace.Space  // receives the keys
 	w       *keyspace.Worker // a worker of the live keyspace
 	replace bool             // see dataset.Record
 }
@@ -242,6 +243,13 @@ func (l recordLoader) library(code string) error {
 }
 
 func (l recordLoader) aux(name, value string) error {
+	if name == rdb.AuxCompression {
+		exclusively(l.w, func() {
+			l.persist.engine.AdoptCompression(true)
+			l.space.ConfigChanged() // a staging keyspace is not notified; its workers also hold the live gate
+		})
+		return nil
+	}
 	ok, err := l.load(dataset.Record{Name: name, Value: value})
 	if !ok && err == nil {
 		l.persist.handleAux(l.state, name, value)

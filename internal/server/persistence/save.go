@@ -148,6 +148,9 @@ func (p *Persistence) bgsaveCancel(c *command.Ctx) {
 func (p *Persistence) FileInfo() rdb.Info {
 	info := rdb.Info{Ctime: time.Now().Unix(), UsedMem: p.engine.UsedMemory()}
 	p.engine.Hooks.Sections.Save(&info)
+	if p.engine.MarksCompression() {
+		info.Aux = append(info.Aux, rdb.AuxField{Name: rdb.AuxCompression, Value: "yes"})
+	}
 	info.Server, info.Version = p.cfg.Identity()
 	if at, ok := p.changes.Position(); ok {
 		info.Repl = true

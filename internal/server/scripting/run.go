@@ -308,6 +308,7 @@ func (l *scriptLoop) callForScript(r *scriptRun, row *cmdtable.Row) finishedCall
 		l.Propagate(c, row, false)
 		l.Worker.LogTo = keyspace.ToAll
 	}
+	l.Worker.EndCommand()
 	ns := max(l.Clock.Now()-began, 0)
 	l.CountKeyUses(r.s, c.DB.Index, row, c.Args)
 	return finishedCall{row: row, args: c.Args, ns: ns, errors: c.Errors, lastError: c.LastError}

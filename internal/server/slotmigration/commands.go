@@ -270,6 +270,8 @@ func (m *Manager) syncSlots(s *engine.Session, c *command.Ctx) {
 		m.handleSend(s, c)
 	case word == "bring": // the source starts an import session on the target
 		m.handleBring(s, c)
+	case word == "compress": // the source has value-compression
+		m.handleCompress(s, c)
 	case word == "copied": // the source has sent all snapshots
 		m.handleCopied(s, c)
 	case word == "progress": // the source reports its progress

@@ -109,6 +109,9 @@ func (j *Export) run() error {
 	if err := j.requestImport(); err != nil {
 		return err
 	}
+	if err := j.sendCompression(); err != nil {
+		return err
+	}
 	if err := j.manager.Exclusively(j.attach); err != nil {
 		return err
 	}
@@ -152,6 +155,16 @@ func (j *Export) requestImport() error {
 	}
 }
 
+// sendCompression passes value-compression on to the target, where the keys may not fit without it.
+func (j *Export) sendCompression() error {
+	on := false
+	err := j.withGate(func(*keyspace.Worker) { on = j.manager.engine.MarksCompression() })
+	if err == nil && on {
+		_, err = j.link.tryCall("CLUSTER", "SYNCSLOTS", "COMPRESS", j.task.ID, j.task.Source)
+	}
+	return err
+}
+
 // sendLibraries copies this node's function libraries to the target. The target may be a new node that lacks the
 // libraries, and clients that are redirected there will still call the functions. Redis does this too; Valkey does not.
 func (j *Export) sendLibraries() error {
@@ -177,7 +190,10 @@ func (j *Export) attach(*keyspace.Worker) {
 	m := j.manager
 	j.stream = slotStream{
 		cfg: m.cfg, commands: m.engine.Commands, copying: -1,
-		overflow: func() { j.cancel(errOverflow) },
+		cancel: j.cancel, memory: &m.engine.Counters.ExportBuffer,
+	}
+	if m.cfg.Maxmemory != 0 {
+		j.stream.maxExpansion = max(0, -m.engine.MemoryOverLimit()) + m.space.RetiredLimit()
 	}
 	j.snapshot = m.space.NewSlotSnapshot(j.stream.addKey)
 	m.changes.SetTap(j.stream.addCommand)
@@ -195,9 +211,13 @@ func (j *Export) detach(*keyspace.Worker) {
 	j.snapshot.Close()
 	j.manager.changes.SetTap(nil)
 	j.manager.space.Listen(j, false)
+	j.stream.memory.Store(0)
 }
 
-const errOverflow = FailureReason("The writes buffered for the target exceed client-output-buffer-limit for replicas")
+const (
+	errOverflow  = FailureReason("The writes buffered for the target exceed client-output-buffer-limit for replicas")
+	errExpansion = FailureReason("The decompressed values buffered for the target exceed maxmemory")
+)
 
 // cancelInvalidExports cancels the jobs that the current layout makes impossible. The caller must hold the gate.
 func (m *Manager) cancelInvalidExports() {
@@ -265,7 +285,9 @@ func (j *Export) copySlot(slot int) error {
 				j.stream.beginSlot(slot)
 				begun = true
 			}
+			j.stream.scanning = true
 			done = j.snapshot.Step(w, copyStep)
+			j.stream.scanning = false
 			if done {
 				j.stream.endSlot()
 			}

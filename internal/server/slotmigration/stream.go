@@ -2,6 +2,7 @@ package slotmigration
 
 import (
 	"sync"
+	"sync/atomic"
 
 	"vermilion/internal/base/crc"
 	"vermilion/internal/base/num"
@@ -23,9 +24,13 @@ import (
 // Slots are independent, because all keys of a propagated command are in the same slot. Transactions need no
 // MULTI/EXEC, because clients cannot see the keys on the target until the migration ends.
 type slotStream struct {
-	cfg      *config.Config
-	commands *cmdtable.Table
-	overflow func() // called when the buffered commands exceed the output buffer limit for replicas
+	cfg          *config.Config
+	commands     *cmdtable.Table
+	cancel       func(reason error) // ends the migration
+	memory       *atomic.Int64      // receives the number of buffered bytes
+	maxExpansion int64              // the limit for expansion, or 0
+
+	scanning bool // addKey is called by the scan, and not for a writer; guarded by the slot's lock
 
 	mu      sync.Mutex     // leaf lock
 	copied  layout.SlotSet // slots whose snapshots are complete
@@ -34,6 +39,31 @@ type slotStream struct {
 	held    commandBuffer  // commands for the slot being copied, held back until its snapshot ends
 	backlog int            // bytes of propagated commands that are ready to be sent
 	keys    int64          // number of keys copied so far
+	sending int            // bytes that take has last returned
+	// The scan waits for the target, but a writer adds the old value of its key at once. Those values are bounded by
+	// the size of the slot, except for what they grow by when they are decompressed. expansion is that part of ready.
+	expansion int64
+	largest   int64 // the greatest growth of one value; not in expansion, because the scan would need it too
+}
+
+// unlock publishes the size of the buffers and unlocks mu.
+func (st *slotStream) unlock() {
+	st.memory.Store(int64(st.sending + len(st.ready.text) + len(st.held.text)))
+	st.mu.Unlock()
+}
+
+// checkLimits cancels the migration and returns false if writers have buffered too much. The caller must hold mu.
+func (st *slotStream) checkLimits() bool {
+	limit := uint64(st.cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
+	switch {
+	case limit != 0 && uint64(st.backlog+len(st.held.text))+uint64(st.expansion) > limit:
+		st.cancel(errOverflow)
+	case st.maxExpansion != 0 && st.expansion > st.maxExpansion:
+		st.cancel(errExpansion)
+	default:
+		return true
+	}
+	return false
 }
 
 // commandBuffer is a sequence of RESP-encoded commands.
@@ -72,10 +102,11 @@ func (st *slotStream) endSlot() {
 // later data.
 func (st *slotStream) take(spareBuf []byte) (text []byte, keys int64) {
 	st.mu.Lock()
-	defer st.mu.Unlock()
+	defer st.unlock()
 	text = st.ready.text
 	st.ready.text = spareBuf[:0]
-	st.backlog = 0
+	st.backlog, st.sending = 0, len(text)
+	st.expansion, st.largest = 0, 0
 	return text, st.keys
 }
 
@@ -101,7 +132,7 @@ func (st *slotStream) addCommand(db int, argv [][]byte) {
 		return
 	}
 	st.mu.Lock()
-	defer st.mu.Unlock()
+	defer st.unlock()
 	switch {
 	case slot == st.copying:
 		st.held.selectDB(db)
@@ -114,10 +145,7 @@ func (st *slotStream) addCommand(db int, argv [][]byte) {
 	default:
 		return
 	}
-	limit := uint64(st.cfg.ClientOutputBufferLimit[config.ClientReplica].Hard)
-	if limit != 0 && uint64(st.backlog+len(st.held.text)) > limit {
-		st.overflow()
-	}
+	st.checkLimits()
 }
 
 // writtenSlot returns the slot to which a propagated command writes, or -1. Write commands without key arguments can be
@@ -146,13 +174,26 @@ func (st *slotStream) addKey(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key
 	a := db.Arena(k)
 	var restore [][]byte
 	var text []byte
-	if st.fitsOneArgument(a, e) {
+	const samples = 16
+	saving := types.CompressedSaving(a, e)
+	if st.fitsOneArgument(e, types.MemoryUsage(a, e, samples)+saving) {
 		restore = st.restoreCommand(w, a, e)
 	} else {
 		text = st.buildCommands(a, e)
 	}
 	st.mu.Lock()
-	defer st.mu.Unlock()
+	defer st.unlock()
+	if !st.scanning && saving > 0 {
+		growth := int64(saving)
+		if restore != nil { // it may be compressed itself
+			growth = min(growth, int64(len(restore[payloadArg])))
+		}
+		st.expansion += min(growth, st.largest)
+		st.largest = max(growth, st.largest)
+		if !st.checkLimits() { // a script may change many more keys before the job notices
+			return
+		}
+	}
 	st.keys++
 	st.ready.selectDB(db.Index)
 	if restore != nil {
@@ -167,11 +208,11 @@ func (st *slotStream) addKey(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key
 // fitsOneArgument reports whether a value is small enough to be sent with RESTORE. Larger values are recreated with
 // ordinary commands. Those cannot recreate a stream's pending entry whose message has been deleted, so a stream uses
 // RESTORE even if it exceeds proto-max-bulk-len.
-func (st *slotStream) fitsOneArgument(a *arena.Arena, e entry.Entry) bool {
-	const samples = 16
-	size := types.MemoryUsage(a, e, samples)
+func (st *slotStream) fitsOneArgument(e entry.Entry, size int) bool {
 	return size <= st.cfg.ProtoMaxBulkLen || (e.Type() == entry.Stream && size <= entry.MaxLen/2)
 }
+
+const payloadArg = 3 // the position of the value in RESTORE
 
 var (
 	restoreWord = []byte("RESTORE")

@@ -109,6 +109,14 @@ func (m *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 	c.OK()
 }
 
+// handleCompress implements CLUSTER SYNCSLOTS COMPRESS task source, which turns on value-compression.
+func (m *Manager) handleCompress(s *engine.Session, c *command.Ctx) {
+	if CheckedImport(s, c) != nil {
+		m.engine.ImportCompression(c.W)
+		c.OK()
+	}
+}
+
 // handleCopied implements CLUSTER SYNCSLOTS COPIED task source, which marks the end of the snapshots.
 func (m *Manager) handleCopied(s *engine.Session, c *command.Ctx) {
 	if imp, ok := s.Roles.Importer.(*Import); ok {

@@ -24,6 +24,9 @@ const (
 	MaxLen = 64 << 10
 )
 
+// DecoderSlack is the capacity in bytes beyond a value with which it is decompressed fastest.
+const DecoderSlack = 16
+
 const (
 	level        = zstd.SpeedFastest
 	windowSize   = 128 << 10 // holds a dictionary and the longest value
@@ -103,7 +106,7 @@ func (d *Dictionary) Compress(dst, value []byte) ([]byte, bool) {
 }
 
 // Decompress appends the value that frame holds to dst, and may overwrite the rest of dst's capacity. It does not
-// allocate if dst has room for [Len] bytes, and is fastest with 16 more. It panics if frame was not made by d.
+// allocate if dst has room for [Len] bytes; see also [DecoderSlack]. It panics if frame was not made by d.
 func (d *Dictionary) Decompress(dst, frame []byte) []byte {
 	dst, err := d.decompress(dst, frame)
 	if err != nil {

@@ -78,7 +78,8 @@ var (
 // four for the encoding:
 //
 //	0x00..0x4F   string list set zset hash; 0x03..0x0F are raw strings with a Mark
-//	0x50..0xFF   one value for each type with a single encoding: stream array ...
+//	0x50..0x5F   one value for each type with a single encoding: stream array ...
+//	0x60..0xFF   hashes and JSON documents with a Mark; see markable
 type typeByte uint8
 
 const firstNative = typeByte(Stream << 4)
@@ -90,17 +91,28 @@ func typeByteOf(t Type, enc Encoding) typeByte {
 	return typeByte(t)<<4 | typeByte(enc)
 }
 
-// encodingOf maps a typeByte to its encoding.
-var encodingOf = func() (encodings [256]Encoding) {
-	for i := range encodings {
+// A meaning is what a typeByte stands for.
+type meaning struct {
+	typ      Type
+	encoding Encoding
+	mark     Mark
+	unmarked typeByte // of the same value, plain and without a mark
+}
+
+var meanings = func() (all [256]meaning) {
+	for i := range all {
 		switch f := typeByte(i); {
+		case f >= firstMarked:
+			all[f] = all[markable[(f-firstMarked)/markedRange]].marked(f)
 		case f >= firstNative:
-			encodings[f] = Native
-		case !f.isMark():
-			encodings[f] = Encoding(f & 15)
+			all[f] = meaning{typ: Stream + Type(f-firstNative), encoding: Native, unmarked: f}
+		case Mark(f) >= firstMark && Mark(f) <= lastMark:
+			all[f] = meaning{typ: String, encoding: Raw, mark: Mark(f)}
+		default:
+			all[f] = meaning{typ: Type(f >> 4), encoding: Encoding(f & 15), unmarked: f}
 		}
 	}
-	return encodings
+	return all
 }()
 
 // Packed reports whether values with this encoding occupy a single block.
@@ -180,20 +192,17 @@ func (e Entry) length(off, width int) int {
 }
 
 // Type returns the type of the value.
-func (e Entry) Type() Type {
-	f := typeByte(*e.u8(0))
-	if f >= firstNative {
-		return Stream + Type(f-firstNative)
-	}
-	return Type(f >> 4)
-}
+func (e Entry) Type() Type { return meanings[*e.u8(0)].typ }
 
-// Encoding returns the encoding of the value.
-func (e Entry) Encoding() Encoding { return encodingOf[*e.u8(0)] }
+// Encoding returns the encoding in which the value is read. A compressed hash is always read as a listpack.
+func (e Entry) Encoding() Encoding { return meanings[*e.u8(0)].encoding }
+
+// PlainEncoding returns the encoding that the value has when it is not compressed. Clients and files see only this one.
+func (e Entry) PlainEncoding() Encoding { return meanings[meanings[*e.u8(0)].unmarked].encoding }
 
 // EncodingName returns the name that OBJECT ENCODING reports.
 func (e Entry) EncodingName() string {
-	enc := e.Encoding()
+	enc := e.PlainEncoding()
 	if enc == Native && nativeNames[e.Type()] != "" {
 		return nativeNames[e.Type()]
 	}
@@ -308,7 +317,7 @@ func (e Entry) StringLen() int {
 	switch {
 	case e.OutOfLine():
 		return int(e.u32(e.payloadOff() + 4))
-	case e.Compressed():
+	case e.CompressedString():
 		return int(e.u32(e.vlenOff()) & (1<<24 - 1))
 	}
 	return e.inlineLen()
@@ -335,7 +344,7 @@ func (e Entry) SetStringLen(n int) {
 
 // Inline returns a view of a string that is stored inside the entry. It panics if the string is compressed.
 func (e Entry) Inline() []byte {
-	if e.Compressed() {
+	if e.CompressedString() {
 		panic("BUG: entry: a compressed string is read in place")
 	}
 	return e.bytes(e.payloadOff(), e.inlineLen())
@@ -360,6 +369,8 @@ type Shape struct {
 	Wide     bool // use a two-byte length, so that an inline string can grow beyond 255 bytes in place
 	Mark     Mark
 	FrameLen int // length of a compressed string's frame; 0 if the value is not compressed
+
+	marked typeByte // of a collection that has a mark; otherwise 0
 }
 
 func (s *Shape) outOfLine() bool { return s.StrLen > InlineMax && s.FrameLen == 0 }
@@ -409,7 +420,7 @@ func (s *Shape) Size() int {
 // set an inline string, it copies the bytes into the slice that Inline returns.
 func (s *Shape) Init(a *arena.Arena, r arena.Ref, key []byte) Entry {
 	e := Entry{a.Ptr(r)}
-	*e.u8(0) = uint8(typeByteOf(s.Type, s.Encoding)) | uint8(s.Mark)
+	*e.u8(0) = uint8(max(typeByteOf(s.Type, s.Encoding)|typeByte(s.Mark), s.marked))
 	f := s.flags()
 	*e.u8(1) = f
 	switch f >> klenShift & 3 {
@@ -440,12 +451,15 @@ func (s *Shape) Matches(e Entry) bool {
 // ShapeOf returns the shape of an existing entry.
 func ShapeOf(e Entry) Shape {
 	s := Shape{Type: e.Type(), Encoding: e.Encoding(), KeyLen: e.keyLen(), Expiry: e.HasExpiry()}
+	if e.IsMarkedCollection() {
+		s.marked = typeByte(*e.u8(0))
+	}
 	if s.Type == String && s.Encoding != Int {
 		s.StrLen = e.StringLen()
 		s.Wide = e.flags()>>vlenShift&3 == 2
 		s.Mark = e.Mark()
-		if e.Compressed() {
-			s.FrameLen = len(e.Frame())
+		if e.CompressedString() {
+			s.FrameLen = len(e.inlinePayload().Frame())
 		}
 	}
 	return s
@@ -463,9 +477,8 @@ func (e Entry) CopyPayload(src Entry) {
 	case src.OutOfLine():
 		e.SetRoot(src.Root())
 		e.SetStringLen(src.StringLen())
-	case src.Compressed():
-		n := frameOff + len(src.Frame())
-		copy(e.bytes(e.payloadOff(), n), src.bytes(src.payloadOff(), n))
+	case src.CompressedString():
+		copy(e.inlinePayload(), src.inlinePayload())
 	default:
 		copy(e.Inline(), src.Inline())
 	}

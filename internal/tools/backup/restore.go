@@ -245,8 +245,6 @@ func serverFlags(f *pflag.FlagSet, o *restore.Options) {
 	f.StringVar(&o.Server, "server", "", "Vermilion's redis-server `PROGRAM`, which replays the backup "+
 		"(default: the one next to redis-backup, or in PATH)")
 	sizeFlag(f, &o.MaxMemory, "max-memory", "let the replay use this `SIZE` of memory (default: 80% of what is free)")
-	f.BoolVar(&o.Compress, "compress-values", false,
-		"replay with value-compression, for data that fits into memory only when it is compressed")
 	textFlag(f, &o.DeepPaths, "json-auto-create-deep-paths",
 		"the setting (`yes|no`) of a source that runs Redis 8.12 or later")
 }

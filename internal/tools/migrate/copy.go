@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"vermilion/internal/net/resp"
@@ -31,6 +32,8 @@ type copier struct {
 	stagesKeys bool          // a value that takes several commands is built under another name; see copyStaged
 	memory     *memoryGuard  // nil if the target may evict
 	onlyKeys   bool          // skip functions and search definitions
+
+	compresses atomic.Bool // the target has turned on value-compression since the workers connected
 
 	batches chan *keyBatch
 	pool    sync.Pool // reusable batches
@@ -144,6 +147,7 @@ func (c *copier) dispatch() {
 
 // write sends a batch of keys to the target, and retries those that the target rejects.
 func (c *copier) write(to *client, w *writer, p *keyBatch) error {
+	w.compresses = w.compresses || c.compresses.Load()
 	n := p.keys.Len()
 	reqs, all := make([]request, n), make([]*request, 0, n)
 	w.script.Buf = make([]byte, 0, p.keys.Bytes()+64*n)
@@ -342,7 +346,9 @@ func (c *copier) copySnapshot(in *rdb.Reader) error {
 		case rdb.RecordKey:
 			err = c.add(r, in.Value)
 		case rdb.RecordAux, rdb.RecordModuleAux:
-			if c.search != nil && !c.onlyKeys {
+			if isCompressionMark(r) {
+				err = c.enableCompression()
+			} else if c.search != nil && !c.onlyKeys {
 				c.search.read(search, in, r)
 			}
 		case rdb.RecordFunction:

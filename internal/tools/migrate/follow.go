@@ -16,6 +16,7 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/aof"
+	"vermilion/internal/replication"
 )
 
 // follower applies a replication stream to the target, each change exactly once. It queues the changes by slot, or in a
@@ -152,6 +153,11 @@ func (f *follower) process(args [][]byte, offset int64) error {
 	case "cluster": // a Vermilion master informs its replicas about slot migrations
 	case "replconf":
 		f.ackRequested = true
+		if on, _ := replication.ParseCompressionMark(args); on {
+			if err := f.target.enableCompression(f.report); err != nil {
+				return err
+			}
+		}
 	default:
 		if err := f.processWrite(row, name, args); err != nil {
 			return err

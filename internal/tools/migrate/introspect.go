@@ -20,6 +20,7 @@ type capabilities struct {
 	noEvict     bool // BLESS can exempt keys from eviction
 	padsFilters bool // small Bloom filters get more bits than in Redis
 	compresses  bool // value-compression is on
+	marksData   bool // value-compression is on, without value-compression-eager
 	redis812    bool // CMS.INCRBY skips an increment that would saturate a counter
 
 	deepPaths string // json-auto-create-deep-paths: "yes", "no", or "" if it is unknown or differs between masters
@@ -53,6 +54,11 @@ func capabilitiesOf(c *remote.Conn, info remote.Fields) (capabilities, error) {
 	compression, err := settingOf(c, "value-compression")
 	result.padsFilters = true
 	result.compresses = compression == "yes"
+	if !result.compresses {
+		return result, err
+	}
+	eager, err := settingOf(c, "value-compression-eager")
+	result.marksData = eager != "yes"
 	return result, err
 }
 
@@ -80,6 +86,7 @@ func (c capabilities) intersect(other capabilities) capabilities {
 		noEvict:     c.noEvict && other.noEvict,
 		padsFilters: c.padsFilters && other.padsFilters,
 		compresses:  c.compresses && other.compresses,
+		marksData:   c.marksData || other.marksData,
 		deepPaths:   c.deepPaths,
 		redis812:    c.redis812 || other.redis812, // one such master is enough to make sketches differ
 	}

@@ -31,8 +31,9 @@ type LoadOptions struct {
 	AllowEviction bool // do not check the target's memory
 
 	Produce func(io.Writer) error // writes the RDB file; called once for the check, and once more for the writing
-	// Expansion returns the bytes of memory that a byte of the file takes in a server. It is called after Produce.
-	Expansion func() float64
+	// Expansion returns the bytes of memory that a byte of the file takes in a server with or without
+	// value-compression. It is called after Produce.
+	Expansion func(compressed bool) float64
 
 	Problems  io.Writer
 	Conflicts io.Writer // receives a line for each conflict; may be nil
@@ -142,8 +143,14 @@ func (m *migration) checkLoad(to *client, o LoadOptions) error {
 			m.report.problem("%v", err)
 		}
 	}
+	compressed := c.isMarked && to.canCompress()
+	if c.isMarked && !compressed {
+		m.report.warn("the source has value-compression, but the target lacks it or does not allow turning it on")
+	} else if compressed && !to.compresses && o.DryRun {
+		m.report.logf("would turn on value-compression in the target")
+	}
 	if !o.AllowEviction {
-		if m.memory, err = checkMemory(to, c.demands, o.Expansion(), m.report); err != nil {
+		if m.memory, err = checkMemory(to, c.demands, o.Expansion(compressed), m.report); err != nil {
 			return err
 		}
 	}
@@ -162,6 +169,7 @@ type collisions struct {
 
 	reportsKeys bool
 	cleansUp    bool              // remove what an interrupted load has staged, which takes memory that this one needs
+	isMarked    bool              // the file has rdb.AuxCompression
 	demands     map[string]demand // by master
 }
 
@@ -181,6 +189,7 @@ func (c *collisions) add(in *rdb.Reader, r *rdb.Record) (err error) {
 	case rdb.RecordFunction:
 		c.libraries = append(c.libraries, string(r.Aux))
 	case rdb.RecordAux:
+		c.isMarked = c.isMarked || isCompressionMark(r)
 		err = c.search.addRecord(in, r)
 	case rdb.RecordEnd:
 		err = errors.Join(c.checkKeys(in.Offset()), c.checkLibraries(), c.checkIndexes())

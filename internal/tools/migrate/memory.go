@@ -61,7 +61,7 @@ func checkMemory(to *client, demands map[string]demand, expansion float64, r *re
 				free/1000)
 		}
 		if info.Int("maxmemory") > 0 {
-			guard = &memoryGuard{expansion: expansion}
+			guard = &memoryGuard{expansion: max(expansion, 1)} // a single batch may not shrink
 		}
 	}
 	return guard, nil

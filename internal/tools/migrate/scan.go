@@ -100,6 +100,11 @@ func (m *migration) scanPass(s *stream) error {
 	if err := m.copyDefinitions(s.target, false); err != nil {
 		return err
 	}
+	if m.source.marksData {
+		if err := s.target.enableCompression(m.report); err != nil {
+			return err
+		}
+	}
 	c, err := m.newCopier(s.state, false, true)
 	if err != nil {
 		return err

@@ -50,9 +50,6 @@ spec:
             {{- with $values.time }}
             - --time={{ . }}
             {{- end }}
-            {{- if eq (include "vermilion.configValue" (dig "value-compression" "no" .Values.config)) "yes" }}
-            - --compress-values
-            {{- end }}
             {{- if $values.identitySecret }}
             - --identity=/identity/identity
             {{- end }}

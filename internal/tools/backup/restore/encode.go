@@ -69,7 +69,9 @@ func (e *encoder) add(snapshot io.Reader, p *part) error {
 			p.size = in.Offset()
 			return nil
 		case rdb.RecordAux:
-			if name := string(r.Name); (name == rdb.AuxIndex && withIndexes) || (name == rdb.AuxIndexData && whole) {
+			name := string(r.Name)
+			if name == rdb.AuxCompression || (name == rdb.AuxIndex && withIndexes) ||
+				(name == rdb.AuxIndexData && whole) {
 				e.out.Aux(name, string(r.Aux))
 			}
 		case rdb.RecordFunction:

@@ -54,9 +54,7 @@ const deepPathsParameter = "json-auto-create-deep-paths"
 
 // scratchArgs returns the options of a scratch server.
 func (j *job) scratchArgs() (args []string) {
-	if j.Compress {
-		args = append(args, "--value-compression", "yes", "--value-compression-idle-seconds", "0")
-	}
+	args = []string{"--value-compression-idle-seconds", "0"} // in case the data turns compression on
 	if j.sawNewPath {
 		args = append(args, "--"+deepPathsParameter, "yes")
 	} else if j.DeepPaths != "" {
@@ -105,10 +103,10 @@ func (j *job) replay(p *part, base io.Reader, log *repository.Log, search *probe
 	j.bar.Start(progress.Bytes, 0) // the size of the uncompressed base is not known
 	in := bufio.NewReaderSize(&meter{r: base, bar: &j.bar}, 128<<10)
 	j.format = cmp.Or(j.format, formatOf(in))
-	if err := checkBaseFits(in, j.scratch.budget); err != nil && !j.Compress {
+	if err := checkBaseFits(in, j.scratch.budget); err != nil {
 		return err
 	}
-	empty, err := j.scratch.dataMemory()
+	empty, _, err := j.scratch.dataMemory()
 	if err != nil {
 		return err
 	}
@@ -165,11 +163,11 @@ func (j *job) replayLog(p *part, log *repository.Log, search *probe) error {
 
 // measure records what j.scratch holds. It used the given bytes of memory when it was empty.
 func (j *job) measure(p *part, empty int64) error {
-	memory, err := j.scratch.dataMemory()
+	memory, saved, err := j.scratch.dataMemory()
 	if err != nil {
 		return err
 	}
-	p.memory = memory - empty
+	p.memory, p.saved = memory-empty, saved
 	sizes, err := j.scratch.databases()
 	p.keys = 0
 	for _, keys := range sizes {

@@ -20,7 +20,7 @@ import (
 
 var errMemory = errors.New("this machine lacks the memory")
 
-const memoryAdvice = "use another machine, --compress-values, or --max-memory"
+const memoryAdvice = "use another machine or --max-memory"
 
 // memoryBudget returns how many bytes a new scratch server may use.
 func (o *Options) memoryBudget() int64 {

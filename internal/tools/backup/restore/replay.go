@@ -9,6 +9,7 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/replication"
 )
 
 // replayer applies a shard's replication stream to a scratch server. It holds a transaction back until its EXEC, so the
@@ -79,6 +80,9 @@ func (r *replayer) apply(c logged) error {
 		if err := r.dropExpired(); err != nil {
 			return err
 		}
+	}
+	if _, ok := replication.ParseCompressionMark(args); ok {
+		return r.send(args...)
 	}
 	switch name := args[0]; {
 	case is(name, "ping"), is(name, "replconf"):

@@ -61,7 +61,6 @@ type Options struct {
 
 	Server    string    // the redis-server program; "" to look for it
 	MaxMemory int64     // of the scratch server, in bytes; 0 for most of what is available
-	Compress  bool      // the scratch server compresses values
 	DeepPaths string    // the source's json-auto-create-deep-paths, or "" if it is not known
 	Problems  io.Writer // receives what the target lacks or already has
 }
@@ -108,6 +107,7 @@ type part struct {
 	keys    int64
 	digest  string
 	memory  int64 // the bytes that the data takes in the scratch server
+	saved   int64 // the bytes that it would take in addition without compression
 	size    int64 // the bytes of its snapshot
 }
 
@@ -230,15 +230,20 @@ func (j *job) toServer() error {
 	return err
 }
 
-// expansion returns the bytes of memory that the scratch servers have needed for a byte of their snapshots.
-func (j *job) expansion() float64 {
+// expansion returns the bytes of memory that the scratch servers have needed for a byte of their snapshots, or
+// would have needed without compression.
+func (j *job) expansion(compressed bool) float64 {
 	const minSize = 1 << 20 // below this, the fixed costs of a server would distort the ratio
-	var memory, size int64
+	var memory, saved, size int64
 	for _, p := range j.parts {
 		memory += p.memory
+		saved += p.saved
 		size += p.size
 	}
-	return max(float64(memory)/float64(max(size, minSize)), 1)
+	if compressed && size >= minSize {
+		return float64(memory) / float64(size)
+	}
+	return max(float64(memory+saved)/float64(max(size, minSize)), 1)
 }
 
 // write writes all parts as one RDB file. It returns the oldest format version that the header could name.

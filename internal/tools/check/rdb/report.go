@@ -55,7 +55,7 @@ func (s saving) report(out io.Writer) {
 		return
 	}
 	fmt.Fprintf(out, "\nvalue-compression would save about %d bytes of memory\n", s.SavedBytes)
-	fmt.Fprintf(out, "%d strings would shrink from %d to %d bytes (%.0f%%), with %d bytes of dictionaries\n",
+	fmt.Fprintf(out, "%d values would shrink from %d to %d bytes (%.0f%%), with %d bytes of dictionaries\n",
 		s.Values, s.PlainBytes, s.Bytes, 100*float64(s.Bytes)/float64(s.PlainBytes), s.DictionaryBytes)
 }
 

@@ -101,7 +101,7 @@ func collect(in io.Reader, o statsOptions, onProgress func(int64)) (*stats, erro
 		s.groups[i] = map[string]*totals{}
 	}
 	r := file.NewReader(in, file.ReadOptions{Deep: true, MaxBuffered: -1})
-	estimate := new(estimator)
+	estimate := newEstimator()
 	var err error
 	for err == nil {
 		start := r.Offset()
@@ -120,6 +120,7 @@ func collect(in io.Reader, o statsOptions, onProgress func(int64)) (*stats, erro
 				s.elements.estimate = estimate
 			}
 			if err = r.Value(&s.elements); err == nil || errors.Is(err, file.ReasonEmptyKey) {
+				estimate.endKey()
 				s.addKey(rec, uint64(r.Offset()-start))
 				err = nil
 			}
@@ -245,7 +246,7 @@ func (s *stats) sorted(grouping int) []namedTotals {
 	return list
 }
 
-// elementCounter is a Visitor that counts elements, and passes strings on to an estimator.
+// elementCounter is a Visitor that counts elements, and passes values on to an estimator.
 type elementCounter struct {
 	file.Ignore
 	kind     file.Kind
@@ -268,13 +269,20 @@ func (c *elementCounter) Listpack(pack []byte) error {
 		n /= 2
 	}
 	c.n += n
+	switch {
+	case c.estimate == nil:
+	case c.kind == file.KindHash:
+		c.estimate.add(pack)
+	case c.kind == file.KindList:
+		c.estimate.addNode(pack)
+	}
 	return nil
 }
 
 // ExpiringPack implements file.Visitor.
 func (c *elementCounter) ExpiringPack(pack []byte) error {
 	c.n += uint64(listpack.NumElements(pack) / 3)
-	return nil
+	return c.Text(pack)
 }
 
 // Intset implements file.Visitor.
@@ -284,13 +292,42 @@ func (c *elementCounter) Intset(set []byte) error {
 }
 
 // Element implements file.Visitor.
-func (c *elementCounter) Element([]byte) error { c.n++; return nil }
+func (c *elementCounter) Element(b []byte) error {
+	const maxPacked = 8 << 10 // a longer element has a node to itself
+	if c.estimate != nil && c.kind == file.KindList && len(b) > maxPacked {
+		c.estimate.addNode(b)
+	}
+	c.n++
+	return nil
+}
 
 // Member implements file.Visitor.
 func (c *elementCounter) Member([]byte, float64) error { c.n++; return nil }
 
 // Field implements file.Visitor.
-func (c *elementCounter) Field([]byte, []byte, int64) error { c.n++; return nil }
+func (c *elementCounter) Field(name, value []byte, expiry int64) error {
+	if c.estimate != nil && c.kind == file.KindHash {
+		c.estimate.addField(c.n, name, value, expiry)
+	}
+	c.n++
+	return nil
+}
+
+// StreamPack implements file.Visitor.
+func (c *elementCounter) StreamPack(_ file.StreamID, pack []byte) error {
+	if c.estimate != nil {
+		c.estimate.addNode(pack)
+	}
+	return nil
+}
+
+// Module implements file.Visitor.
+func (c *elementCounter) Module(m *file.Module) error {
+	if c.estimate == nil {
+		return nil
+	}
+	return c.estimate.addModule(m)
+}
 
 // ArrayValue implements file.Visitor.
 func (c *elementCounter) ArrayValue(uint64, []byte) error { c.n++; return nil }

@@ -1,0 +1,141 @@
+package engine
+
+import (
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/replication"
+)
+
+// Data may fit into memory only when it is compressed, so value-compression follows it: snapshots and logs carry a
+// mark, from which the server that reads them adopts the setting. The mark is not a dataset.Section, because it must
+// neither change the digest nor make an empty server appear to have data.
+
+// compressionSetting is the state for that. Its plain fields are written with the gate held exclusively.
+type compressionSetting struct {
+	known   bool // the value after the last change that has been handled
+	adopted bool // it is on because of a mark, and not by configuration
+	ofGroup bool // see LeaveCompressionToGroup
+
+	markDue       atomic.Bool // a change has yet to be propagated
+	holdsEviction atomic.Bool // see holdEviction
+}
+
+func (e *Engine) watchCompressionSetting() {
+	s := &e.compression
+	s.known = e.Cfg.ValueCompression
+	e.Cfg.OnChange(func() error {
+		if s.known != e.Cfg.ValueCompression {
+			s.known = e.Cfg.ValueCompression
+			e.propagateCompression(e.Space.GateHolder())
+		}
+		return nil
+	}, "value-compression")
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, func(w *keyspace.Worker, _ time.Time) {
+		if s.markDue.Load() {
+			w.Exclusively(func() { e.propagateCompression(w) })
+		}
+	})
+}
+
+// MarksCompression reports whether the data that leaves this server carries the mark. The caller must be inside the
+// gate.
+func (e *Engine) MarksCompression() bool {
+	return e.Cfg.ValueCompression && !e.Cfg.ValueCompressionEager
+}
+
+// propagateCompression logs the setting of a master. While the replication stream must not advance, it leaves that to
+// the cron. w must hold the gate exclusively.
+func (e *Engine) propagateCompression(w *keyspace.Worker) {
+	e.compression.markDue.Store(false)
+	switch {
+	case e.IsReplica() || e.Conditions.Any(NotLeader) || e.Cfg.ValueCompressionEager:
+	case e.dataIsFrozen() || e.Loading() || e.Conditions.Any(ScriptBusy) || e.LacksLease():
+		e.compression.markDue.Store(true)
+	default:
+		w.Log(0, replication.CompressionMark(e.Cfg.ValueCompression)...)
+	}
+}
+
+// AdoptCompression follows a mark. It turns the setting off only if a mark has turned it on. The gate must be held
+// exclusively.
+func (e *Engine) AdoptCompression(on bool) {
+	s := &e.compression
+	if s.ofGroup || on == e.Cfg.ValueCompression || (!on && !s.adopted) {
+		return
+	}
+	s.known, s.adopted = on, on
+	value := "no"
+	if on {
+		value = "yes"
+	}
+	e.Log.Noticef("Setting value-compression to %s, as on the server that wrote the data", value)
+	if err := e.Cfg.Set([]config.Pair{{Name: "value-compression", Value: value}}, config.SetOptions{}); err != nil {
+		panic("BUG: engine: " + err.Error())
+	}
+}
+
+// ImportCompression adopts the setting on a master that is about to import keys, and passes it on to its own AOF and
+// replicas. w must hold the gate exclusively.
+func (e *Engine) ImportCompression(w *keyspace.Worker) {
+	if !e.Cfg.ValueCompression {
+		e.AdoptCompression(true)
+		e.propagateCompression(w)
+	}
+}
+
+// LeaveCompressionToGroup makes the server ignore marks from now on, because its Raft group decides the setting. The
+// gate must be held exclusively.
+func (e *Engine) LeaveCompressionToGroup() { e.compression.ofGroup = true }
+
+// applyCompressionMark follows a mark in the stream, and copies it to this server's AOF.
+func (a *Applier) applyCompressionMark(on bool) {
+	e, w := a.session.Loop.Engine, a.session.Loop.Worker
+	if !w.GateClosed() {
+		e.CloseGateBetweenScripts(w, a.ctx)
+		defer w.OpenGate()
+	}
+	if a.session.closed { // the sender may no longer be the master
+		return
+	}
+	a.wrote = true // the sender's lineage counts all that reaches the AOF
+	e.AdoptCompression(on)
+	w.Log(0, replication.CompressionMark(on)...)
+}
+
+// NoteConfigured records that CONFIG SET has named a parameter, which is a decision even if the value is the same. The
+// gate must be held exclusively.
+func (e *Engine) NoteConfigured(name string) {
+	switch strings.ToLower(name) {
+	case "value-compression":
+		e.compression.adopted = false
+	case "maxmemory", "maxmemory-policy":
+		e.compression.holdsEviction.Store(false)
+	}
+}
+
+// holdEviction is called when received data exceeds maxmemory by excess bytes. A master that had to adopt the setting
+// was not configured for this data, so it keeps the keys until an operator decides. The result reports whether it does.
+func (e *Engine) holdEviction(excess int64) bool {
+	if !e.compression.adopted || e.IsReplica() || e.Hooks.Group != nil {
+		return false
+	}
+	e.compression.holdsEviction.Store(true)
+	e.Log.Warningf("WARNING: The data exceeds maxmemory by %.2f Mb, even with value-compression. This server evicts "+
+		"no keys and refuses writes until the data fits. Raise the limit with CONFIG SET maxmemory, or allow "+
+		"eviction with CONFIG SET maxmemory-policy.", float64(excess)/(1<<20))
+	return true
+}
+
+// reviewEvictionHold ends the hold if it is no longer needed, and reports whether it lasts. The caller must be inside
+// the gate.
+func (e *Engine) reviewEvictionHold() (lasts bool) {
+	holds := &e.compression.holdsEviction
+	if holds.Load() && (e.IsReplica() || e.MemoryOverLimit() <= 0) {
+		holds.Store(false)
+	}
+	return holds.Load()
+}

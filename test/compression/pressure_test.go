@@ -1,0 +1,329 @@
+package compression
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/tools/remote"
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+// A shape is a way to store records. It is given the name of a key, and the index of a record in that key.
+type shape struct {
+	name   string
+	perKey int
+	write  func(key string, i int, record string) []string
+	read   func(key string, i int) []string
+}
+
+var shapes = []shape{
+	{"hash", 1,
+		func(k string, _ int, r string) []string { return []string{"HSET", k, "text", r, "kind", "order"} },
+		func(k string, _ int) []string { return []string{"HGET", k, "text"} }},
+	{"list", 500,
+		func(k string, _ int, r string) []string { return []string{"RPUSH", k, r} },
+		func(k string, i int) []string { return []string{"LINDEX", k, strconv.Itoa(i)} }},
+	{"string", 1,
+		func(k string, _ int, r string) []string { return []string{"SET", k, r} },
+		func(k string, _ int) []string { return []string{"GET", k} }},
+	{"stream", 500,
+		func(k string, i int, r string) []string { return []string{"XADD", k, strconv.Itoa(i + 1), "text", r} },
+		func(k string, i int) []string { return []string{"XRANGE", k, strconv.Itoa(i + 1), "+", "COUNT", "1"} }},
+	{"JSON", 1,
+		func(k string, _ int, r string) []string { return []string{"JSON.SET", k, "$", `{"text":"` + r + `"}`} },
+		func(k string, _ int) []string { return []string{"JSON.GET", k, "text"} }},
+}
+
+const recordSize = 800
+
+// record returns a text that shrinks to about a fifth.
+func record(n int) string {
+	rng := rand.New(rand.NewPCG(uint64(n), 0))
+	text := fmt.Appendf(nil, "order %016x", rng.Uint64())
+	for len(text) < recordSize {
+		text = fmt.Appendf(text, "; item %d was taken from the main warehouse and sent by mail", rng.IntN(100_000))
+	}
+	return string(text[:recordSize])
+}
+
+// exchange sends the commands in batches, and passes each reply to check.
+func exchange(t *testing.T, c *oracle.Client, commands [][]string, check func(i int, reply oracle.Reply)) {
+	t.Helper()
+	done := 0
+	for batch := range slices.Chunk(commands, 500) {
+		var request []byte
+		for _, argv := range batch {
+			request = oracle.AppendCommand(request, argv...)
+		}
+		if err := c.Write(request); err != nil {
+			t.Fatal(err)
+		}
+		for _, argv := range batch {
+			reply, err := c.Read()
+			if err != nil || reply.IsError() {
+				t.Fatalf("%s %s: %s, %v", argv[0], argv[1], reply, err)
+			}
+			check(done, reply)
+			done++
+		}
+	}
+}
+
+func (s shape) key(n int) string { return s.name + strconv.Itoa(n/s.perKey) }
+
+// store writes the first records, in place of any earlier copies.
+func (s shape) store(t *testing.T, c *oracle.Client, records int) {
+	t.Helper()
+	var commands [][]string
+	for n := range records {
+		if s.perKey > 1 && n%s.perKey == 0 {
+			commands = append(commands, []string{"DEL", s.key(n)})
+		}
+		commands = append(commands, s.write(s.key(n), n%s.perKey, record(n)))
+	}
+	exchange(t, c, commands, func(int, oracle.Reply) {})
+}
+
+// check reads all records in random order, and makes sure that the server accepts writes and has evicted nothing.
+func (s shape) check(t *testing.T, c *oracle.Client, records int) {
+	t.Helper()
+	c.Must(t, "SET", "probe", "1")
+	order := rand.New(rand.NewPCG(1, 2)).Perm(records)
+	var commands [][]string
+	for _, n := range order {
+		commands = append(commands, s.read(s.key(n), n%s.perKey))
+	}
+	exchange(t, c, commands, func(i int, reply oracle.Reply) {
+		if !strings.Contains(string(reply.Raw), record(order[i])) {
+			t.Fatalf("%q: got %.100s", commands[i], reply)
+		}
+	})
+	c.Must(t, "DEL", "probe")
+	wantInfo(t, c, "evicted_keys", 0)
+}
+
+func wantInfo(t *testing.T, c *oracle.Client, field string, want int64) {
+	t.Helper()
+	if got := c.InfoInt(t, field); got != want {
+		t.Errorf("%s is %d, want %d", field, got, want)
+	}
+}
+
+const (
+	tightMaxmemory = 16 << 20
+	twiceAsMany    = 2 * tightMaxmemory / recordSize
+)
+
+func tightArgs(policy string) []string {
+	return []string{
+		"--maxmemory", strconv.Itoa(tightMaxmemory), "--maxmemory-policy", policy, "--repl-diskless-sync-delay", "0",
+		"--io-threads", "2", "--value-compression-idle-seconds", "3600",
+	}
+}
+
+// Data of twice maxmemory is rewritten, read, failed over and restarted, although no value ever becomes idle.
+func TestTwiceMaxmemory(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, "too slow, and memory is not comparable")
+	skipIfEager(t)
+	isFull := campaign.Size(t, len(shapes)) >= len(shapes)
+	for i, s := range shapes {
+		policies := []string{"allkeys-lru", "noeviction"}
+		if isFull || i < 2 {
+			t.Run(s.name, func(t *testing.T) { s.testWithReplica(t, policies[i%2]) })
+		}
+		if isFull {
+			t.Run(s.name+" in a group", func(t *testing.T) { s.testInGroup(t, policies[1-i%2]) })
+		}
+	}
+}
+
+func (s shape) rewrite(t *testing.T, c *oracle.Client) {
+	t.Helper()
+	setCompression(t, c, "yes")
+	for range 1 + 3 {
+		s.store(t, c, twiceAsMany)
+	}
+	s.check(t, c, twiceAsMany)
+}
+
+func (s shape) testWithReplica(t *testing.T, policy string) {
+	master := start(t, tightArgs(policy)...)
+	replica := start(t, append(tightArgs(policy), "--replicaof", master.HostPort())...)
+	c := replica.Client(t)
+	awaitInfo(t, c, "master_link_status", "up")
+	s.rewrite(t, master.Client(t))
+	awaitReplicas(t, master.Client(t), c)
+	c.Must(t, "REPLICAOF", "NO", "ONE")
+	s.check(t, c, twiceAsMany)
+	c.Must(t, "SAVE")
+	dir := t.TempDir()
+	if err := os.Link(filepath.Join(replica.Dir, "dump.rdb"), filepath.Join(dir, "dump.rdb")); err != nil {
+		t.Fatal(err)
+	}
+	s.check(t, startIn(t, dir, tightArgs(policy)...).Client(t), twiceAsMany)
+}
+
+func (s shape) testInGroup(t *testing.T, policy string) {
+	g := grouptest.Start(t, grouptest.Options{Args: tightArgs(policy), ElectionTimeout: 2 * grouptest.SteadyTimeout})
+	first := g.AwaitLeader(t)
+	s.rewrite(t, first.Client(t))
+	first.Kill(t)
+	s.check(t, g.AwaitLeader(t).Client(t), twiceAsMany)
+	first.Start(t)
+	g.AwaitHealthy(t)
+	g.Transfer(t, first)
+	s.check(t, first.Client(t), twiceAsMany)
+}
+
+// A lower limit is met by compression, even if most keys have nothing to compress. Eviction begins only afterwards.
+func TestCompressionPrecedesEviction(t *testing.T) {
+	skipIfEager(t)
+	c := start(t, "--value-compression", "yes", "--maxmemory-policy", "allkeys-random",
+		"--value-compression-idle-seconds", "3600").Client(t)
+	c.Must(t, "DEBUG", "POPULATE", "50000")
+	noise := make([]byte, 50_000)
+	for i := range 400 {
+		_, _ = rand.NewChaCha8([32]byte{byte(i)}).Read(noise)
+		c.Must(t, "SET", fmt.Sprint("noise", i), string(noise))
+	}
+	c.Must(t, "SELECT", "1")
+	const records = 10_000
+	shapes[0].store(t, c, records)
+	counted := func() int64 {
+		info := remote.ParseInfo(string(c.Must(t, "INFO", "memory").Text))
+		return info.Int("used_memory") - info.Int("mem_not_counted_for_evict")
+	}
+	limit := counted() - records*recordSize/2
+	c.Must(t, "CONFIG", "SET", "maxmemory", fmt.Sprint(limit))
+	oracle.Eventually(t, "the data fits", func() bool { return counted() <= limit })
+	shapes[0].check(t, c, records)
+	c.Must(t, "CONFIG", "SET", "maxmemory", fmt.Sprint(limit-records*recordSize))
+	oracle.Eventually(t, "keys are evicted", func() bool { return c.InfoInt(t, "evicted_keys") > 0 })
+}
+
+func TestListCompressDepth(t *testing.T) {
+	skipIfEager(t)
+	c := start(t, "--list-compress-depth", "2", "--list-max-listpack-size", "5").Client(t)
+	list := shapes[1]
+	shapes[0].store(t, c, 10)
+	list.store(t, c, 50)
+	wantInfo(t, c, "compressed_values", 10-2*2)
+	c.Must(t, "DEBUG", "RELOAD")
+	wantInfo(t, c, "compressed_values", 10-2*2)
+	c.Must(t, "CONFIG", "RESETSTAT")
+	for _, command := range []string{"LPOP list0 7", "RPOP list0", "LPUSH list0 x", "LRANGE list0 -5 -1"} {
+		c.Must(t, strings.Fields(command)...)
+	}
+	wantInfo(t, c, "total_decompressions", 0)
+	c.Must(t, "LREM", "list0", "0", record(22))
+	wantInfo(t, c, "compressed_values", 10-2*2)
+	c.Must(t, "DEL", "list0")
+	wantInfo(t, c, "compressed_values", 0)
+}
+
+// startCompressed starts a server whose values are compressed after the commands, and stay plain once they are expanded.
+func startCompressed(t *testing.T, commands ...[]string) *oracle.Client {
+	skipIfEager(t)
+	c := start(t, "--value-compression", "yes", "--value-compression-idle-seconds", "3600").Client(t)
+	for _, argv := range commands {
+		c.Must(t, argv...)
+	}
+	c.Must(t, "DEBUG", "RELOAD")
+	return c
+}
+
+func TestHotValueWithoutFreeMemory(t *testing.T) {
+	for _, s := range shapes {
+		c := startCompressed(t)
+		s.store(t, c, s.perKey)
+		c.Must(t, "DEBUG", "RELOAD")
+		c.Must(t, "CONFIG", "SET", "maxmemory", "1")
+		c.Must(t, "CONFIG", "RESETSTAT")
+		script := []string{"EVAL", "for i = 1, 1000 do redis.call(unpack(ARGV)) end", "0"}
+		c.Must(t, append(script, s.read(s.key(0), s.perKey/2)...)...)
+		if n := c.InfoInt(t, "total_decompressions"); n > 50 || c.InfoInt(t, "compressed_values") == 0 {
+			t.Errorf("%s: %d decompressions of %s values", s.name, n, c.Info(t, "compressed_values"))
+		}
+	}
+}
+
+func TestCompressedHashKeepsWorking(t *testing.T) {
+	c := startCompressed(t, []string{"HSET", "h", "text", record(1), "brief", "x"},
+		strings.Fields("HEXPIRE h 1000 FIELDS 1 brief"), strings.Fields("CONFIG SET search-timeout 0"))
+	c.Must(t, "FT.CREATE", "i", "SCHEMA", "text", "TEXT")
+	oracle.Eventually(t, "the search finds the text", func() bool {
+		return strings.Contains(string(c.Must(t, "FT.SEARCH", "i", "warehouse").Raw), record(1))
+	})
+	c.Must(t, "EXPIRE", "h", "100000")
+	c.Must(t, "RENAME", "h", "g")
+	if encoding := c.Must(t, "OBJECT", "ENCODING", "g"); string(encoding.Text) != "hashtable" {
+		t.Errorf("got the encoding %s", encoding)
+	}
+	wantInfo(t, c, "compressed_values", 1)
+	c.Must(t, "DEBUG", "SET-ACTIVE-EXPIRE", "0")
+	c.Must(t, strings.Fields("HPEXPIRE g 100 FIELDS 1 brief")...)
+	c.Must(t, "DEBUG", "RELOAD")
+	setCompression(t, c, "no")
+	c.Must(t, "DEBUG", "SET-ACTIVE-EXPIRE", "1")
+	awaitInfo(t, c, "expired_subkeys", "1")
+	wantInfo(t, c, "compressed_values", 1)
+}
+
+// The decompressed copies that one command holds may not exceed its memory budget, which is 32 MB here.
+func TestDecompressionIsBounded(t *testing.T) {
+	c := startCompressed(t, []string{"EVAL", `local text = string.rep('x', 60000)
+		for i = 1, 600 do
+			redis.call('SET', 's' .. i, text)
+			redis.call('HSET', 'h' .. i, 'f', text)
+			redis.call('RPUSH', 'texts', text)
+			redis.call('RPUSH', 'numbers', i)
+			redis.call('XADD', 'stream', i, 'f', text)
+		end`, "0"})
+	c.Must(t, "CONFIG", "SET", "maxmemory", "20mb")
+	keys := ""
+	for i := range 600 {
+		keys += fmt.Sprint(" s", i+1)
+	}
+	for _, command := range []string{
+		"MGET" + keys, "BITOP OR result" + keys, "SORT texts ALPHA LIMIT 0 1", "SORT numbers BY s* ALPHA",
+		"SORT numbers GET h*->f STORE result", "LRANGE texts 0 -1", "LPOP texts 600", "XRANGE stream - +",
+	} {
+		if reply, _ := c.Do(strings.Fields(command)...); !strings.Contains(reply.String(), "too much memory") {
+			t.Errorf("%.40s: got %.40s", command, reply)
+		}
+	}
+	entries := c.Must(t, "EVAL", "return #redis.call('XREAD', 'STREAMS', 'stream', 0)[1][2]", "0")
+	if n, _ := entries.Int(); n == 600 {
+		t.Error("XREAD has returned all entries")
+	}
+	info := c.Must(t, "EVAL", `#!lua flags=allow-oom
+		for i = 1, 600 do
+			redis.call('HSET', 'h' .. i, 'g', 1)
+			redis.call('RPOPLPUSH', 'texts', 'texts')
+		end
+		return redis.call('INFO', 'memory')`, "0")
+	if left := remote.ParseInfo(string(info.Text)).Int("compressed_values"); left < 2000 {
+		t.Errorf("a script has expanded all but %d of 2400 values", left)
+	}
+}
+
+// A hash becomes hot between two reads of a script.
+func TestFieldsKeepTheirOrder(t *testing.T) {
+	c := startCompressed(t, []string{"EVAL", `for i = 1, 600 do
+		redis.call('HSET', 'h', 'field' .. i, 'field' .. i)
+		redis.call('HEXPIRE', 'h', 10000 + i, 'FIELDS', 1, 'field' .. i)
+	end`, "0"})
+	oracle.Eventually(t, "the hash is expanded", func() bool {
+		c.Must(t, "EVAL", `local fields = table.concat(redis.call('HKEYS', 'h'))
+			for i = 1, 20 do assert(table.concat(redis.call('HVALS', 'h')) == fields) end`, "0")
+		return c.InfoInt(t, "compressed_values") == 0
+	})
+}
