@@ -12,6 +12,7 @@ import (
 type chart struct {
 	title, subtitle string
 	rows            []string // the names of the rows to show; nil shows all
+	colors          []string // of the columns; nil for barColors
 }
 
 // A chart has no background, because an image cannot know the theme of its page. These colors are readable on both
@@ -32,19 +33,25 @@ const (
 
 // svg draws the table's chart. Each row has its own scale, which begins at zero.
 func (t *table) svg() string {
+	colors := barColors
+	if t.chart.colors != nil {
+		colors = t.chart.colors
+	}
 	var body strings.Builder
 	text := func(x, y int, attributes, s string) {
 		fmt.Fprintf(&body, "<text x=\"%d\" y=\"%d\" %s>%s</text>\n", x, y, attributes, html.EscapeString(s))
 	}
 	bar := func(x, y, width, column int) {
 		fmt.Fprintf(&body, "<rect x=\"%d\" y=\"%d\" width=\"%d\" height=\"%d\" fill=\"%s\"/>\n",
-			x, y, width, barPitch-2, barColors[column%len(barColors)])
+			x, y, width, barPitch-2, colors[column%len(colors)])
 	}
 	text(0, 18, `font-size="17" font-weight="bold"`, t.chart.title)
 	text(0, 38, `font-size="13"`, t.chart.subtitle+" Each group of bars has its own scale.")
+	x := 0
 	for i, name := range t.columns {
-		bar(i*130, 51, barPitch-2, i)
-		text(i*130+18, 62, `font-size="13"`, name)
+		bar(x, 51, barPitch-2, i)
+		text(x+18, 62, `font-size="13"`, name)
+		x += max(130, 8*len(name))
 	}
 	y := barsTop
 	for _, r := range t.rows {

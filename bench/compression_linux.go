@@ -19,6 +19,20 @@ func measureCompression(b *bench) ([]*table, error) {
 	if err != nil {
 		return nil, err
 	}
+	types, err := measureTypes(b, records[:len(records)/2]) // all of them would take a minute more
+	if err != nil {
+		return nil, err
+	}
+	lists, err := measureListDepth(b, records)
+	if err != nil {
+		return nil, err
+	}
+	costs, err := measureStrings(b, records)
+	return append([]*table{types, lists}, costs...), err
+}
+
+// measureStrings measures the memory of compressed strings, and the CPU time of reading, writing and loading them.
+func measureStrings(b *bench, records []string) ([]*table, error) {
 	// The last server is Vermilion without compression.
 	twice := *b
 	twice.servers = append(slices.Clone(b.servers), b.servers[0])
@@ -30,7 +44,7 @@ func measureCompression(b *bench) ([]*table, error) {
 	servers := all[:len(all)-1]
 	on, off := all[0], all[len(all)-1]
 	t := b.newCostTable("%s JSON records of %d bytes on average, stored as strings. Times are medians of %d rounds.",
-		thousands(len(records)), len(strings.Join(records, ""))/len(records), b.rounds)
+		thousands(len(records)), averageLen(records), b.rounds)
 	names := []string{"Growth of `used_memory`, bytes per key", "Growth of resident memory, bytes per key"}
 	err = compare(t, 1, servers, names, func(srv *server) ([]float64, error) { return srv.store(records, srv == on) })
 	if err != nil {
@@ -51,8 +65,35 @@ func measureCompression(b *bench) ([]*table, error) {
 	if _, err := off.store(records, false); err != nil {
 		return nil, err
 	}
+	for _, srv := range []*server{on, off} {
+		if _, err := srv.do("SAVE"); err != nil { // before measureHotKeys overwrites records
+			return nil, err
+		}
+	}
 	hot, err := measureHotKeys(b, on, off)
-	return []*table{t, hot}, err
+	if err != nil {
+		return nil, err
+	}
+	loading, err := measureLoading(b, on, off)
+	return []*table{t, hot, loading}, err
+}
+
+// measureLoading restarts each server from its own RDB file, which also determines whether it compresses.
+func measureLoading(b *bench, on, off *server) (*table, error) {
+	t := &table{columns: []string{"Compression on", "Compression off"}, ratios: true}
+	t.caption = fmt.Sprintf("CPU time of Vermilion in ms. Medians of %d rounds.", b.rounds)
+	const name = "Starting and loading an RDB file of those strings"
+	return t, compareOne(t, b.rounds, []*server{on, off}, name, func(srv *server) (float64, error) {
+		if err := srv.restart(); err != nil {
+			return 0, err
+		}
+		cpu, cpuErr := cpuTime(srv.PID())
+		count, err := infoField(srv.client, "compressed_values")
+		if err == nil && (count != 0) != (srv == on) {
+			err = fmt.Errorf("%d values are compressed after loading", count)
+		}
+		return ms(cpu), cmp.Or(cpuErr, err)
+	})
 }
 
 // measureHotKeys compares a server whose values are compressed with one whose values are not, on a few of their keys.

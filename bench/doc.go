@@ -2,8 +2,9 @@
 // tables, and writes the tables and charts of docs/benchmarks.md.
 //
 //	go run ./bench memory commands                   print two sections; -h lists them all
-//	go run ./bench -out docs/benchmarks.md           measure the whole page again, in about nine minutes
+//	go run ./bench -out docs/benchmarks.md           measure the default sections again, in about ten minutes
 //	go run ./bench -out docs/benchmarks.md memory    replace one section of the page, and its chart
+//	go run ./bench -out docs/benchmarks.md scale     measure 30 million keys, in about 13 minutes and 12 GB
 //	go run ./bench -server /path/to/redis-server     compare with another server
 //	go run ./bench -quick                            check that the measurements work; the figures mean little
 //

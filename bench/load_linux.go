@@ -112,6 +112,12 @@ func (s *server) do(argv ...string) (oracle.Reply, error) {
 	return r, nil
 }
 
+// has reports whether the server has a command.
+func (s *server) has(command string) (bool, error) {
+	found, err := s.do("COMMAND", "LIST", "FILTERBY", "PATTERN", command)
+	return len(found.Elems) > 0, err
+}
+
 // replyErr returns err, or an error if r is an error reply.
 func replyErr(r oracle.Reply, err error) error {
 	if err == nil && r.IsError() {

@@ -22,7 +22,7 @@ type section struct {
 	measure func(*bench) ([]*table, error)
 }
 
-// pageSections are the sections of docs/benchmarks.md. They run by default.
+// pageSections are the sections of docs/benchmarks.md that run by default.
 var pageSections = []section{
 	{"memory", measureMemory},
 	{"idle", measureIdle},
@@ -41,8 +41,9 @@ var pageSections = []section{
 	{"backup", measureBackup},
 }
 
-// allSections adds the sections that have nothing to compare with in Redis 8.8 and Valkey 9.1, as they are installed.
-var allSections = append(slices.Clone(pageSections),
+// allSections adds the sections that take too long, or have nothing to compare with in Redis 8.8 and Valkey 9.1 as
+// they are installed.
+var allSections = append(slices.Clone(pageSections), section{"scale", measureScale},
 	section{"search", measureSearch}, section{"resident", measureResident}, section{"sync", measureSync})
 
 // bench holds what all sections need.
@@ -87,11 +88,11 @@ func (b *bench) with(command string) (*bench, error) {
 	able := *b
 	able.servers = nil
 	for _, srv := range servers {
-		found, err := srv.do("COMMAND", "LIST", "FILTERBY", "PATTERN", command)
+		found, err := srv.has(command)
 		if err != nil {
 			return nil, err
 		}
-		if len(found.Elems) > 0 {
+		if found {
 			able.servers = append(able.servers, srv.Binary)
 		}
 	}
