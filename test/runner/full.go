@@ -208,14 +208,15 @@ func commandsInGroup(p *project, c campaigns) []phase {
 // commandsCompressed tests a single server at full size, and then a group at a smaller size.
 func commandsCompressed(p *project, c campaigns) []phase {
 	const groupFactor = 0.2
+	timeout := fmt.Sprintf("-timeout=%.0fm", 90*max(1, c.scale))
 	s := p.server("plain", plainBuild)
 	alone := testRun{
-		server: s, env: append(c.env(), oracle.CompressVariable+"=1"), flags: []string{"-p=2"},
+		server: s, env: append(c.env(), oracle.CompressVariable+"=1"), flags: []string{"-p=2", timeout},
 		packages: p.blackBoxSuites().within(commandSuites...).patterns(),
 	}
 	inGroup := alone
 	inGroup.env = append(c.scaled(groupFactor).env(), oracle.CompressVariable+"=1", grouptest.Variable+"=1")
-	inGroup.flags = []string{"-p=2", "-parallel=8"}
+	inGroup.flags = []string{"-p=2", "-parallel=8", timeout}
 	return []phase{
 		{name: "install", run: install},
 		{name: "build", run: s.build},
