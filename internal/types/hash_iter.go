@@ -33,6 +33,7 @@ type HashIterator struct {
 	batchLen int  // length of the current batch, which holds the refs of the fields in one hashtable bucket
 	refs     [bucketBufSize]arena.Ref
 	overflow []arena.Ref // the part of the batch that does not fit in refs
+	selected []arena.Ref // if not nil, the only listpack positions that are still to be visited
 }
 
 // Fields returns an iterator over all fields. The order is insertion order for a listpack, expiry order for a
@@ -56,12 +57,32 @@ func (h Hash) Fields() (it HashIterator) {
 // whole listpack, or one bucket of a hashtable. The hash may be modified between calls; every field that exists for the
 // entire scan is visited.
 func (h Hash) ScanPage(p *table.Page) (it HashIterator) {
-	if h.e.Encoding().Packed() {
+	switch {
+	case h.e.PlainEncoding().Packed():
 		p.Cursor = 0
 		return h.Fields()
+	case h.e.Encoding().Packed():
+		return h.scanFlattened(p)
 	}
 	it.h = h
 	it.load(h.table().Page(h.a, p, hashPair, it.refs[:0]))
+	return it
+}
+
+// scanFlattened implements ScanPage for a compressed hashtable, which is read as a listpack. It uses the hashtable's
+// order and cursors, so that a scan can go on when the hash is compressed or decompressed between two calls.
+func (h Hash) scanFlattened(p *table.Page) HashIterator {
+	positions := make([]arena.Ref, 0, h.Len())
+	for all := h.Fields(); all.Next(); {
+		positions = append(positions, arena.Ref(all.field))
+	}
+	var f HashField
+	hashAt := func(_ *arena.Arena, pos arena.Ref) uint64 {
+		f.at(h.pack(), int(pos))
+		return hashField(f.Field())
+	}
+	it := h.Fields()
+	it.selected = p.Select(h.a, hashAt, positions)
 	return it
 }
 
@@ -80,6 +101,12 @@ func (it *HashIterator) load(batch []arena.Ref) {
 // Next advances to the next field and reports whether there is one.
 func (it *HashIterator) Next() bool {
 	if it.lp != nil {
+		if it.selected != nil {
+			if len(it.selected) == 0 {
+				return false
+			}
+			it.next, it.selected = int(it.selected[0]), it.selected[1:]
+		}
 		if it.next == listpack.End {
 			return false
 		}

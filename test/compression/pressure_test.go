@@ -327,3 +327,24 @@ func TestFieldsKeepTheirOrder(t *testing.T) {
 		return c.InfoInt(t, "compressed_values") == 0
 	})
 }
+
+// A scan begins on a compressed hash, and goes on after a write has expanded it.
+func TestScanContinuesAfterExpansion(t *testing.T) {
+	const fields = 600
+	c := startCompressed(t, []string{"EVAL", `for i = 1, ARGV[1] do redis.call('HSET', 'h', i, 'the same value') end`,
+		"0", strconv.Itoa(fields)})
+	wantInfo(t, c, "compressed_values", 1)
+	seen := map[string]bool{}
+	pages := 0
+	for cursor := "0"; pages == 0 || cursor != "0"; pages++ {
+		page := c.Must(t, "HSCAN", "h", cursor, "COUNT", "200", "NOVALUES")
+		cursor = string(page.Elems[0].Text)
+		for _, field := range page.Elems[1].Elems {
+			seen[string(field.Text)] = true
+		}
+		c.Must(t, "HSET", "h", "1", "another value")
+	}
+	if len(seen) != fields || pages < 3 {
+		t.Errorf("%d fields in %d pages, want %d in at least 3", len(seen), pages, fields)
+	}
+}

@@ -25,6 +25,10 @@ func TestScriptsCompressed(t *testing.T) {
 	}
 }
 
+func TestScanPagesCompressed(t *testing.T) {
+	compareScanPages(t, newProcesses(t, 2, oracle.Compressing(t), defaultReference(t), nil, false))
+}
+
 func TestGeneratedCompressed(t *testing.T) {
 	t.Parallel()
 	playStrings(t, newProcesses(t, 2, oracle.Compressing(t), defaultReference(t), nil, false))

@@ -11,8 +11,9 @@ import (
 
 // A SCAN page has at least COUNT elements, but no more than the reference server's pages. The reference server's page
 // sizes are random, so the test compares with the largest of many.
-func TestScanPages(t *testing.T) {
-	w := NewHarness(t, 2)
+func TestScanPages(t *testing.T) { compareScanPages(t, NewHarness(t, 2)) }
+
+func compareScanPages(t *testing.T, w *Harness) {
 	for _, scan := range []struct {
 		command, add []string
 		width        int // reply elements per collection element

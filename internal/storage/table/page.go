@@ -45,6 +45,7 @@ func (t *Table) Page(a *arena.Arena, p *Page, hash Hash, dst []arena.Ref) []aren
 	i, mask := t.cursorBucket(p.Cursor)
 	dst = appendChain(a, t.bucket(a, i), dst)
 	if i != uint32(p.Cursor) || len(dst) > p.Remaining {
+		PrefetchEntries(a, dst) // the hash function reads each of them
 		dst = p.trim(a, hash, dst)
 		if p.Full {
 			return dst
@@ -55,9 +56,19 @@ func (t *Table) Page(a *arena.Arena, p *Page, hash Hash, dst []arena.Ref) []aren
 	return dst
 }
 
+// Select reduces all entries of a collection to those that belong to the page, and advances p. It serves collections
+// that are not in a table at the moment: their cursors remain valid when they move into one. Only hash interprets the
+// refs.
+func (p *Page) Select(a *arena.Arena, hash Hash, refs []arena.Ref) []arena.Ref {
+	refs = p.trim(a, hash, refs)
+	if !p.Full {
+		p.Cursor = 0
+	}
+	return refs
+}
+
 // trim reduces the entries of a bucket to those that belong to the page. It sets p.Full if more entries follow.
 func (p *Page) trim(a *arena.Arena, hash Hash, refs []arena.Ref) []arena.Ref {
-	PrefetchEntries(a, refs) // the hash function reads each of them
 	var buf [4 * Slots]uint64
 	sorted := buf[:0] // reversed hash << 32 | ref
 	for _, r := range refs {
