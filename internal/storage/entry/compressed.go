@@ -104,9 +104,9 @@ var markable = [...]typeByte{
 }
 
 const (
-	firstMarked    typeByte = 0x60
-	markedRange             = 0x20
-	compressedRoot          = 0x10
+	firstMarked    = typeByte(0x60)
+	markedRange    = 0x20
+	compressedRoot = 0x10
 
 	_ = firstMarked - firstNative - typeByte(NumTypes-Stream) // overflows if there are too many types
 )
