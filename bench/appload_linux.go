@@ -17,8 +17,10 @@ import (
 // measureApps measures the application workloads. The servers run with their default settings: over TCP, on all
 // cores, with the default number of event loops.
 func measureApps(b *bench) ([]*table, error) {
+	// A round of some workloads takes well under a second, and its CPU time can differ by a third from the next one's.
+	rounds := 5 * b.rounds
 	n := size(b, 2000)
-	t := b.newCostTable("CPU time per operation in µs. Medians of %d rounds of %s operations.", b.rounds, thousands(n))
+	t := b.newCostTable("CPU time per operation in µs. Medians of %d rounds of %s operations.", rounds, thousands(n))
 	servers, err := b.startAll(startTCP, nil)
 	if err != nil {
 		return nil, err
@@ -26,7 +28,7 @@ func measureApps(b *bench) ([]*table, error) {
 	defer stopAll(servers...)
 	for _, a := range apps {
 		name := fmt.Sprintf("%s, %d workers", a.name, a.workers)
-		err := compareOne(t, b.rounds, servers, name, func(srv *server) (float64, error) { return a.drive(srv, n) })
+		err := compareOne(t, rounds, servers, name, func(srv *server) (float64, error) { return a.drive(srv, n) })
 		if err != nil {
 			return nil, err
 		}
