@@ -73,7 +73,8 @@ func (h Hash) ScanPage(p *table.Page) (it HashIterator) {
 // order and cursors, so that a scan can go on when the hash is compressed or decompressed between two calls.
 func (h Hash) scanFlattened(p *table.Page) HashIterator {
 	positions := make([]arena.Ref, 0, h.Len())
-	for all := h.Fields(); all.Next(); {
+	all := h.Fields()
+	for all.Next() {
 		positions = append(positions, arena.Ref(all.field))
 	}
 	var f HashField
