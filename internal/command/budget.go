@@ -93,9 +93,18 @@ func (c *Ctx) allowPlainElements(l types.List, count int64) bool {
 	return count <= fewValues || c.allowPlain(l.Saving(count))
 }
 
-// allowPlainKeys calls allowPlain for the values of all keys of the command.
+// allowPlainKeys is AllowPlainValues for a command whose keys hold no lists or streams.
 func (c *Ctx) allowPlainKeys() bool {
-	return len(c.Keys) <= fewValues || c.allowPlain(c.DB.CompressedSaving(c.Keys))
+	return len(c.Keys) <= fewValues || c.AllowPlainValues()
+}
+
+// AllowPlainValues reports whether the command may hold the whole values of its keys decompressed, and replies with an
+// error if not.
+func (c *Ctx) AllowPlainValues() bool { return c.allowPlain(c.DB.CompressedSaving(c.Keys)) }
+
+// allowPlainEntries calls allowPlain for up to count entries of a stream in the range [first, last].
+func (c *Ctx) allowPlainEntries(s types.Stream, first, last types.StreamID, count int64) bool {
+	return count <= fewValues || c.allowPlain(s.Saving(first, last, count))
 }
 
 // limitPlainReply lowers the limit for a reply that may end early, if values may be compressed. 0 means no limit.

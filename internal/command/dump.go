@@ -44,6 +44,9 @@ func dump(c *Ctx) {
 		c.Null()
 		return
 	}
+	if !c.AllowPlainValues() {
+		return
+	}
 	k := c.Keys[0]
 	s, isSeries := c.asSeries(k, e)
 	if !isSeries {

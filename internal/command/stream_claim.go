@@ -1,6 +1,7 @@
 package command
 
 import (
+	"cmp"
 	"math"
 
 	"vermilion/internal/net/resp"
@@ -78,7 +79,7 @@ func xclaim(c *Ctx) {
 		ids = append(ids, id)
 	}
 	o, ok := c.parseClaimOptions(5 + len(ids))
-	if !ok {
+	if !ok || (!o.justID && !c.allowPlainEntries(s, types.StreamID{}, newEntries, int64(len(ids)))) {
 		return
 	}
 	c.upgradeToWrite()
@@ -201,7 +202,8 @@ func xautoclaim(c *Ctx) {
 	entries := s.Finder()
 	it := g.PendingFrom(first)
 	more := it.Next()
-	for tries := count * attemptsPerEntry; more && tries > 0 && count > 0; tries-- {
+	maxBytes := cmp.Or(c.limitPlainReply(0), math.MaxInt64)
+	for tries := count * attemptsPerEntry; more && tries > 0 && count > 0 && int64(c.Mark()-mark) < maxBytes; tries-- {
 		id := it.ID()
 		switch e := entries.Find(id); {
 		case e == nil:

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"math"
 	"math/bits"
 
 	"vermilion/internal/types"
@@ -34,6 +35,12 @@ func xinfoStream(c *Ctx) {
 		if count < 0 {
 			count = 10
 		}
+	}
+	if count == 0 {
+		count = math.MaxInt64
+	}
+	if !c.allowPlainEntries(s, types.StreamID{}, newEntries, count) {
+		return
 	}
 	pairs := 10 + idempotencyPairs
 	if full {
@@ -104,11 +111,8 @@ func (c *Ctx) replyEdgeEntry(s types.Stream, last bool) {
 }
 
 // replyFullInfo writes the entries and groups of XINFO STREAM FULL. Each list of entries or pending entries is limited
-// to count items; 0 means no limit.
+// to count items.
 func (c *Ctx) replyFullInfo(s types.Stream, count int64) {
-	if count == 0 {
-		count = 1<<63 - 1
-	}
 	c.BulkString("entries")
 	c.replyEntries(s, types.StreamID{}, newEntries, false, count)
 	c.BulkString("groups")

@@ -315,7 +315,7 @@ func (db *DB) compressKey(w *Worker, job conversion) (due bool) {
 // returns the bytes that it has read, and whether training is due.
 func (db *DB) compress(w *Worker, k Key, e entry.Entry, p table.Probe, c *codec) (tried int, trainingDue bool) {
 	a := db.arena(k)
-	if types.IsFrozen(a, e) {
+	if db.isReadInSteps(k, e) {
 		db.stripeOf(k).settled = entry.NoMark
 		return 0, false
 	}
@@ -338,6 +338,12 @@ func (db *DB) compress(w *Worker, k Key, e entry.Entry, p table.Probe, c *codec)
 	return min(cmp.Or(len(value), compressStep), compress.MaxLen), trainingDue
 }
 
+// isReadInSteps reports whether a snapshot or a Copier is reading the value e at k. They are told of changes, but
+// compression is none, so it must leave the value's blocks alone.
+func (db *DB) isReadInSteps(k Key, e entry.Entry) bool {
+	return types.IsFrozen(db.arena(k), e) || db.s.copier.reads(db, k)
+}
+
 // growsWithFrame reports whether the entry e at p would take more memory with a frame of the given length.
 func growsWithFrame(a *arena.Arena, e entry.Entry, p table.Probe, frameLen int) bool {
 	if e.Type() != entry.String {
@@ -353,7 +359,7 @@ func (db *DB) invert(w *Worker, k Key) {
 	e, p := db.find(k)
 	a, c := db.arena(k), &w.compression
 	isText := e.Type() == entry.String && e.Encoding() != entry.Int
-	if !(isText || e.IsMarkedCollection()) || e.Compressed() || types.IsFrozen(a, e) {
+	if !(isText || e.IsMarkedCollection()) || e.Compressed() || db.isReadInSteps(k, e) {
 		return
 	}
 	if value := types.Flatten(&c.flat, a, e); len(value) > 0 && len(value) <= entry.MaxFrameLen {

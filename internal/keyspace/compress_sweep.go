@@ -124,7 +124,8 @@ func (w *Worker) CatchUpCompression(allocated int64, isReplay bool, spareMemory 
 	if spareMemory() >= 0 {
 		return
 	}
-	rounds := min(growth*roundDivisor/float64(max(s.LiveMemory(), 1)), 1)
+	// Two rounds' worth of steps include one whole round that begins after the writes, and so may allow eviction.
+	rounds := min(growth*roundDivisor/float64(max(s.LiveMemory(), 1)), 2)
 	visits, bytes := rounds*float64(countKeys(s.dbs)+int64(len(s.stripes))), growth*maxWorkFactor
 	for visits > 0 && bytes > 0 && spareMemory() < 0 {
 		if isReplay {

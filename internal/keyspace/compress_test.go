@@ -479,3 +479,17 @@ func BenchmarkReadCompressed(b *testing.B) {
 		read()
 	}
 }
+
+// Even a small hash can be copied in steps, because its size is estimated from a sample.
+func TestSourceOfCopierStaysPlain(t *testing.T) {
+	c := newCompressing(t)
+	k := c.s.Key([]byte("source"))
+	bigHash(c.s, c.w, c.db, k, 600)
+	var copier *Copier
+	exclusively(c.w, func() { copier = c.db.BeginCopier(k, k) })
+	c.settle()
+	c.expect("during the copy", 0, 0)
+	exclusively(c.w, func() { copier.End(c.w) })
+	c.settle()
+	c.expect("after the copy", 1, 0)
+}

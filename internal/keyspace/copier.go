@@ -28,9 +28,6 @@ type Copier struct {
 	complete bool
 }
 
-// A value must not be compressed as a whole while it is being copied.
-const _ = uint(slowCopyBlocks - types.MaxCompressedFields)
-
 const (
 	slowCopyBlocks   = 4096      // a value with more blocks than this is slow to copy (about 2 ms)
 	slowCopyBytes    = 4 << 20   // a value with more bytes than this is slow to copy (about 2 ms)
@@ -136,10 +133,15 @@ func (c *Copier) drop(w *Worker) {
 	c.begun, c.complete = false, false
 }
 
+// reads reports whether k is the source of c, which may be nil.
+func (c *Copier) reads(db *DB, k Key) bool {
+	return c != nil && c.db == db && string(c.srcName) == string(k.Name)
+}
+
 // hasCopy reports whether c has a complete copy of k's current value in dstArena. c may be nil. Both stripes must be
 // locked.
 func (c *Copier) hasCopy(w *Worker, db *DB, k Key, dstArena *arena.Arena) bool {
-	if c == nil || c.db != db || string(c.srcName) != string(k.Name) || !w.holds(db.s.stripes[c.stripes[1]]) {
+	if !c.reads(db, k) || !w.holds(db.s.stripes[c.stripes[1]]) {
 		return false
 	}
 	return c.complete && c.value.DestArena() == dstArena && !c.watch.Changed()

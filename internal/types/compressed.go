@@ -20,7 +20,7 @@ type compressedState struct {
 	nodes        int // the part of totals.Values that are nodes
 	addedNodes   int // see TakeAddedNodes
 
-	views [4]view // newest first
+	views [maxViews]view // newest first
 	work  CompressionWork
 }
 
@@ -68,6 +68,12 @@ type view struct {
 	plain []byte
 }
 
+// An arena keeps four views of the largest values, or enough views of nodes for a page of a list.
+const (
+	maxViews     = 32
+	maxViewBytes = 4 * compress.MaxLen
+)
+
 // read returns the plain bytes of f, which must not be modified.
 func (c *compressedState) read(f frame) []byte {
 	for i := range c.views {
@@ -80,7 +86,19 @@ func (c *compressedState) read(f frame) []byte {
 	copy(buf, f.data)
 	copy(c.views[1:], c.views[:])
 	c.views[0] = view{frame{f.dictionary, buf}, slices.Clip(c.decompress(buf[n:], f))}
+	c.limitViews()
 	return c.views[0].plain
+}
+
+func (c *compressedState) limitViews() {
+	total := 0
+	for i := range c.views {
+		total += len(c.views[i].plain)
+		if total > maxViewBytes {
+			clear(c.views[i:])
+			return
+		}
+	}
 }
 
 // decompress is like frame.appendPlain, and counts the work.

@@ -78,8 +78,9 @@ func (h Hash) scanFlattened(p *table.Page) HashIterator {
 		positions = append(positions, arena.Ref(all.field))
 	}
 	var f HashField
+	lp := h.pack()
 	hashAt := func(_ *arena.Arena, pos arena.Ref) uint64 {
-		f.at(h.pack(), int(pos))
+		f.at(lp, int(pos))
 		return hashField(f.Field())
 	}
 	it := h.Fields()

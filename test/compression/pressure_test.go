@@ -286,7 +286,9 @@ func TestDecompressionIsBounded(t *testing.T) {
 			redis.call('RPUSH', 'texts', text)
 			redis.call('RPUSH', 'numbers', i)
 			redis.call('XADD', 'stream', i, 'f', text)
-		end`, "0"})
+		end
+		redis.call('XGROUP', 'CREATE', 'stream', 'group', 0)
+		redis.call('XREADGROUP', 'GROUP', 'group', 'consumer', 'STREAMS', 'stream', '>')`, "0"})
 	c.Must(t, "CONFIG", "SET", "maxmemory", "20mb")
 	keys := ""
 	for i := range 600 {
@@ -295,14 +297,20 @@ func TestDecompressionIsBounded(t *testing.T) {
 	for _, command := range []string{
 		"MGET" + keys, "BITOP OR result" + keys, "SORT texts ALPHA LIMIT 0 1", "SORT numbers BY s* ALPHA",
 		"SORT numbers GET h*->f STORE result", "LRANGE texts 0 -1", "LPOP texts 600", "XRANGE stream - +",
+		"DUMP texts", "MIGRATE 127.0.0.1 1 stream 0 1000", "XCLAIM stream group other 0" + strings.ReplaceAll(keys, "s", ""),
+		"XINFO STREAM stream FULL COUNT 0",
 	} {
-		if reply, _ := c.Do(strings.Fields(command)...); !strings.Contains(reply.String(), "too much memory") {
+		if reply, _ := c.Do(strings.Fields(command)...); !strings.Contains(string(reply.Text), "too much memory") {
 			t.Errorf("%.40s: got %.40s", command, reply)
 		}
 	}
-	entries := c.Must(t, "EVAL", "return #redis.call('XREAD', 'STREAMS', 'stream', 0)[1][2]", "0")
-	if n, _ := entries.Int(); n == 600 {
-		t.Error("XREAD has returned all entries")
+	for _, script := range []string{
+		"return #redis.call('XREAD', 'STREAMS', 'stream', 0)[1][2]",
+		"return #redis.call('XAUTOCLAIM', 'stream', 'group', 'other', 0, 0, 'COUNT', 1000)[2]",
+	} {
+		if n, _ := c.Must(t, "EVAL", script, "0").Int(); n == 0 || n == 600 {
+			t.Errorf("%s: %d entries", script, n)
+		}
 	}
 	info := c.Must(t, "EVAL", `#!lua flags=allow-oom
 		for i = 1, 600 do
@@ -346,5 +354,46 @@ func TestScanContinuesAfterExpansion(t *testing.T) {
 	}
 	if len(seen) != fields || pages < 3 {
 		t.Errorf("%d fields in %d pages, want %d in at least 3", len(seen), pages, fields)
+	}
+}
+
+// A pipeline of short commands allocates much that cannot be compressed.
+func TestPipelineCannotOutrunTheSweep(t *testing.T) {
+	skipIfEager(t)
+	c := start(t, "--value-compression", "yes", "--maxmemory", "30mb").Client(t)
+	c.Must(t, "DEBUG", "POPULATE", "300000")
+	const writes = 200
+	var pipeline []byte
+	for i := range writes {
+		pipeline = oracle.AppendCommand(pipeline, "SETRANGE", fmt.Sprint("long", i), "1000000", "x")
+	}
+	if err := c.Write(pipeline); err != nil {
+		t.Fatal(err)
+	}
+	accepted := 0
+	for range writes {
+		reply, err := c.Read()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !reply.IsError() {
+			accepted++
+		}
+	}
+	if accepted > 30 {
+		t.Errorf("%d writes of 1 MB were accepted", accepted)
+	}
+}
+
+func TestHotPageOfAList(t *testing.T) {
+	c := startCompressed(t)
+	for i := range 200 {
+		c.Must(t, "RPUSH", "feed", record(i))
+	}
+	c.Must(t, "DEBUG", "RELOAD")
+	c.Must(t, "CONFIG", "RESETSTAT")
+	c.Must(t, "EVAL", "for i = 1, 100 do redis.call('LRANGE', 'feed', 0, 99) end", "0")
+	if n := c.InfoInt(t, "total_decompressions"); n > 50 {
+		t.Errorf("%d decompressions", n)
 	}
 }

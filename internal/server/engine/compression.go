@@ -11,6 +11,12 @@ func (e *Engine) CatchUpCompression(w *keyspace.Worker, allocatedBefore int64, i
 	}
 }
 
+// catchUpCompression calls Engine.CatchUpCompression for the commands that the loop has run since the previous call.
+func (l *Loop) catchUpCompression(isReplay bool) {
+	l.Engine.CatchUpCompression(l.Worker, l.sweptFor, isReplay)
+	l.sweptFor = l.Worker.Allocated
+}
+
 // watchMemoryFit registers the warnings about data that may fit into maxmemory only when it is compressed.
 func (e *Engine) watchMemoryFit() {
 	e.Hooks.LoadingEnded = append(e.Hooks.LoadingEnded, e.checkMemoryFit)

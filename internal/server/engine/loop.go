@@ -69,8 +69,9 @@ type Loop struct {
 	checkCapacity   bool // the command needs the check in stripe_capacity.go
 	PushBeforeReply bool // messages for the Running session go before its next reply; set only between replies
 
-	budget memoryBudget // see memory_budget.go
-	holds  replyHolds   // see hold.go
+	budget   memoryBudget // see memory_budget.go
+	sweptFor int64        // Worker.Allocated after the last catchUpCompression
+	holds    replyHolds   // see hold.go
 
 	// Scripts.
 	ScriptCaller *command.Ctx // the context of the command whose script is running, or nil
@@ -413,10 +414,10 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		}
 		l.prefetch()
 		l.BatchOffsets = l.Engine.Changes.Offsets()
-		dirty, allocated := l.Worker.Dirty, l.Worker.Allocated
+		dirty := l.Worker.Dirty
 		end, loggedOut := l.runBatch(s, in, consumed)
 		l.Worker.Commit()
-		l.Engine.CatchUpCompression(l.Worker, allocated, s.isReplicationSource())
+		l.catchUpCompression(s.isReplicationSource())
 		switch {
 		case s.halted():
 			consumed = end

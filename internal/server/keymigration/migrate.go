@@ -49,7 +49,7 @@ type migration struct {
 // password] [KEYS key ...].
 func (p *Migrator) migrate(s *engine.Session, c *command.Ctx) {
 	m, ok := parseMigrateArgs(c)
-	if !ok {
+	if !ok || !c.AllowPlainValues() {
 		return
 	}
 	for _, k := range c.Keys {
