@@ -2,6 +2,8 @@ package integration_test
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"os"
 	"strings"
 	"testing"
@@ -23,7 +25,7 @@ func TestWatchdogReportsStuckLoops(t *testing.T) {
 	ts.Loops[0].Post(func() { blockLoop(stuck) })
 	c.Await("a report with the stack of the loop", func() bool {
 		log, err := os.ReadFile(ts.LogFile)
-		if err != nil {
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // the report may be the first thing that is logged
 			t.Fatal(err)
 		}
 		_, report, _ := strings.Cut(string(log), "--- WATCHDOG TIMER EXPIRED ---")
