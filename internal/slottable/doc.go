@@ -24,7 +24,7 @@
 // the same members, departures and histories as it has. A shard that reports the new history can no longer receive a
 // reply from the old one, so by then the group has seen all that survives of its lost log.
 //
-// A group that joins passes the fence twice. The first time it takes no claims, because a shard that nobody knows yet
+// A group that joins passes the fence twice. The first time it takes no claims, because a shard that is still unknown
 // could carry a lost offer past another shard's fence.
 //
 // The fence assumes that the group's old majority no longer runs. If it does, it serves until a reply tells it that it
@@ -33,8 +33,8 @@
 // # Duties of the caller
 //
 //   - It logs each table that a Leader proposes, in order with the writes, and drops the Leader when its tenure ends.
-//   - It acts on a table, by a poll, a reply or a redirection, only after the commit and under the leader's lease. If it
-//     is the group's first table or changes the members (Table.SameMembers), all voters must also have stored that it
-//     has committed, so that no recovery forgets it.
+//   - It acts on a table, by a poll, a reply or a redirection, only after the commit and under the leader's lease.
+//     If it is the group's first table or changes the members (Table.SameMembers), all voters must also have stored
+//     that it has committed, so that no recovery forgets it.
 //   - It begins an import only into slots without keys, and ends it if anything but the source changes those slots.
 package slottable

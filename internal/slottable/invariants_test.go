@@ -128,7 +128,7 @@ func (w *world) checkSettled() {
 	}
 	for slot := range w.acked {
 		if !slices.ContainsFunc(members, func(g *group) bool { return g.leader.AcceptsWrites(slot) }) {
-			w.fail(errStuck, "nobody serves slot %d", slot)
+			w.fail(errStuck, "no shard serves slot %d", slot)
 		}
 	}
 }

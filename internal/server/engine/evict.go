@@ -49,7 +49,7 @@ func (l *Loop) PerformEvictions() bool {
 // evict evicts until excessBytes returns 0 or less, and reports whether it succeeded or has left the rest to the cron.
 func (l *Loop) evict(excessBytes func() int64) bool {
 	l.Clock.Flush(l)
-	// Otherwise the writes of one batch could outrun the sweep, and nothing is evicted or refused until it has finished.
+	// Nothing is evicted or refused until the sweep has finished, so the writes of a batch must not outrun it.
 	l.catchUpCompression(false)
 	began := l.Clock.Now()
 	l.evictClients() // evict clients before keys
