@@ -211,8 +211,9 @@ func (c *Ctx) fieldConditionHolds(e entry.Entry, o *elementOptions) bool {
 
 // setPastFields implements HSETEX with an expiry in the past: the fields are set and immediately deleted.
 func (c *Ctx) setPastFields(h types.Hash, o *elementOptions) {
-	if !hashFields.usesValkeySyntax(c) {
-		h.AllowExpiry() // match the encoding that Redis would have
+	if !hashFields.usesValkeySyntax(c) { // match the encoding that Redis would have
+		h.Prepare(o.elements, c.hashLimits())
+		h.AllowExpiry()
 	}
 	for i := 0; i < len(o.elements); i += 2 {
 		h.Delete(o.elements[i])

@@ -74,7 +74,7 @@ func playSequence(t *testing.T, w *Harness, server string, specs []Spec, seed ui
 		t.Fatal(err)
 	}
 	if server == oracletest.Redis8 {
-		steps = slices.DeleteFunc(steps, func(s Step) bool { return hasFlexibleFieldOptions(s.Argv) })
+		steps = slices.DeleteFunc(steps, func(s Step) bool { return hasFlexibleFieldOptions(s.Argv) || isNumericSort(s.Argv) })
 	}
 	if server == oracletest.Redis88 {
 		steps = slices.DeleteFunc(steps, func(s Step) bool { return isConditionalIncrex(s.Argv) })
@@ -126,6 +126,13 @@ func isConditionalIncrex(argv []string) bool {
 	return strings.EqualFold(argv[0], "INCREX") && slices.ContainsFunc(argv, isCondition)
 }
 
+// isNumericSort reports whether argv is SORT without ALPHA. Redis 8.0 takes an empty element for 0. Redis 8.8.0 and
+// Valkey 9.1.0 refuse it, and so do we.
+func isNumericSort(argv []string) bool {
+	isAlpha := func(arg string) bool { return strings.EqualFold(arg, "ALPHA") }
+	return strings.HasPrefix(strings.ToUpper(argv[0]), "SORT") && !slices.ContainsFunc(argv, isAlpha)
+}
+
 // lacksFieldsKeyword reports whether argv has another word in the place of FIELDS, which Valkey 9.1.0 overlooks.
 func lacksFieldsKeyword(argv []string) bool {
 	return slices.Contains([]string{"HGETDEL", "HPERSIST", "HTTL"}, strings.ToUpper(argv[0])) &&
@@ -148,6 +155,9 @@ func hasFlexibleFieldOptions(argv []string) bool {
 
 // This sequence has HPEXPIREAT with NX twice.
 func TestRepeatedFieldCondition(t *testing.T) { campaign.Replay(t, 339964131, TestGenerated) }
+
+// This sequence has HSETEX with a time in the past, and a value that is too long for a listpack.
+func TestEncodingAfterPastExpiry(t *testing.T) { campaign.Replay(t, 196969159, TestGeneratedRedis88) }
 
 // replayCommand returns the shell command that runs t with one seed.
 func replayCommand(t *testing.T, seed uint64) string {
