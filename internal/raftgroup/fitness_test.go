@@ -3,6 +3,7 @@ package raftgroup
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"vermilion/internal/testutil/campaign"
 )
@@ -67,5 +68,40 @@ func TestPausedLeaderStays(t *testing.T) {
 	c.Run(10 * electionTimeout)
 	if c.leader() != leader {
 		t.Error("another node accepts the writes that were to be paused")
+	}
+}
+
+// hastyHost has a clock that jumps ahead after some readings. The clock of the simulation stands still during a call.
+type hastyHost struct {
+	Host
+	readings int
+}
+
+func (h *hastyHost) Now() time.Duration {
+	h.readings--
+	if h.readings < 0 {
+		return h.Host.Now() + electionTimeout
+	}
+	return h.Host.Now()
+}
+
+func TestPeerFallsSilentDuringACall(t *testing.T) {
+	for name, call := range map[string]func(c *cluster, n *Node){
+		"Status":   func(_ *cluster, n *Node) { n.Status() },
+		"Tick":     func(_ *cluster, n *Node) { n.Tick() },
+		"Transfer": func(c *cluster, n *Node) { _ = n.Transfer(c.followers()[0].address) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			for readings, hasJumped := 0, true; hasJumped; readings++ {
+				c := foundedCluster(t, 1)
+				c.followers()[0].impediment = pausedHost
+				c.Run(2 * electionTimeout)
+				n := c.leader().node
+				host := &hastyHost{n.host, readings}
+				n.host = host
+				call(c, n) // must not panic
+				hasJumped = host.readings < 0
+			}
+		})
 	}
 }

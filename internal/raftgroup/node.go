@@ -141,6 +141,7 @@ func (n *Node) SnapshotName() string { return n.snapshots.stored.File.Name }
 // Tick advances the node's timers. The host calls it TicksPerElection times per election timeout. After a pause, it
 // must not make up for missed calls.
 func (n *Node) Tick() {
+	n.peers.judgedAt = n.host.Now()
 	n.ticks++
 	if n.founding == notFounding {
 		n.raft.Tick()
@@ -170,6 +171,7 @@ func (n *Node) forgetSilentLeader() {
 
 // Receive handles a message from another node. It returns an error if the message is malformed.
 func (n *Node) Receive(m Message) error {
+	n.peers.judgedAt = n.host.Now()
 	switch {
 	case m.Hello != nil:
 		n.receiveHello(m)

@@ -70,6 +70,9 @@ type peer struct {
 type peers struct {
 	self location
 	list []*peer // one for each ID, in order of appearance
+	// judgedAt is the time of the last tick or message. A peer's age is measured against it and not against the clock,
+	// so that a peer that a call has found once is still there when the call looks it up again.
+	judgedAt time.Duration
 }
 
 // maxPeers limits the number of peers that a node remembers.
@@ -169,7 +172,7 @@ func (n *Node) forgetSilentPeers() {
 }
 
 func (n *Node) isRecent(p *peer) bool {
-	return n.host.Now()-p.heardAt < max(n.cfg.ElectionTimeout, p.ElectionTimeout)
+	return n.peers.judgedAt-p.heardAt < max(n.cfg.ElectionTimeout, p.ElectionTimeout)
 }
 
 // peerAt returns the node that has most recently been heard from an address, or nil if that was not recently.
