@@ -64,11 +64,18 @@ func (s *process) awaitOffset(c *oracle.Client, offset int64) error {
 	}, s)
 }
 
-// compareAll compares the data of the servers with the leader's.
-func (r *replayRun) compareAll(servers []*process, steps []commandgen.ReplayStep) error {
+// readStates returns the states of the servers and the leader. isAtRest is false if the leader has changed its data
+// meanwhile, so that they may be of different places in the log. A temporary index can expire at any time, and an
+// expiry cycle that has begun outlasts DEBUG SET-ACTIVE-EXPIRE 0.
+func (r *replayRun) readStates(servers []*process) (states map[*process]state, isAtRest bool, err error) {
+	digest := []string{"DEBUG", "DIGEST-STATE"}
+	before, err := exchangeOK(r.control, digest)
+	if err != nil {
+		return nil, false, err
+	}
 	var mu sync.Mutex
-	states := map[*process]state{}
-	err := r.readAll(append(slices.Clone(servers), r.master), func(c *oracle.Client, s *process) error {
+	states = map[*process]state{}
+	err = r.readAll(append(slices.Clone(servers), r.master), func(c *oracle.Client, s *process) error {
 		st, err := readReplayed(c)
 		mu.Lock()
 		defer mu.Unlock()
@@ -76,7 +83,19 @@ func (r *replayRun) compareAll(servers []*process, steps []commandgen.ReplayStep
 		return errors.Join(err, checkReplayErrors(s, c))
 	})
 	if err != nil {
-		return err
+		return nil, false, err
+	}
+	after, err := exchangeOK(r.control, digest)
+	return states, err == nil && before[0].String() == after[0].String(), err
+}
+
+// compareAll compares the data of the servers with the leader's, once that is at rest.
+func (r *replayRun) compareAll(servers []*process, steps []commandgen.ReplayStep) (err error) {
+	var states map[*process]state
+	for isAtRest := false; !isAtRest; {
+		if states, isAtRest, err = r.readStates(servers); err != nil {
+			return err
+		}
 	}
 	i := slices.IndexFunc(servers, func(s *process) bool { return !maps.Equal(states[s], states[r.master]) })
 	if i < 0 {
