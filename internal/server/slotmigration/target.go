@@ -78,7 +78,10 @@ func (m *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 		c.Error(errNoJob)
 		return
 	}
-	if m.overlapping(&slots, t) != nil {
+	if other := m.overlapping(&slots, t); other != nil && other.committed { // the sender may know the outcome first
+		c.Error("TRYAGAIN The previous migration of these slots is ending")
+		return
+	} else if other != nil {
 		c.Error("ERR Slot is already being imported on the target by a different migration")
 		return
 	}
