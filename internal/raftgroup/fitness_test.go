@@ -71,7 +71,7 @@ func TestPausedLeaderStays(t *testing.T) {
 	}
 }
 
-// hastyHost has a clock that jumps ahead after some readings. The clock of the simulation stands still during a call.
+// hastyHost has a clock that jumps ahead after some readings. The clock of the simulation does not advance in a call.
 type hastyHost struct {
 	Host
 	readings int
