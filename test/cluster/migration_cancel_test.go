@@ -100,6 +100,11 @@ func TestAtomicMigrationFromPausedSource(t *testing.T) {
 		t.Errorf("the source still has %d keys", n)
 	}
 	source.c.Must(t, "CLIENT", "UNPAUSE")
+	defer func() {
+		if t.Failed() {
+			t.Logf("%s%s%s", source.c.Must(t, "INFO").Text, source.c.Must(t, "CLUSTER", "INFO").Text, source.Log.Tail())
+		}
+	}()
 	oracle.Eventually(t, "the keys are gone", func() bool { return stored(t, source) == 0 })
 	if n := stored(t, target); n != keys {
 		t.Errorf("the target has %d keys", n)

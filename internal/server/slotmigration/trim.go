@@ -1,6 +1,7 @@
 package slotmigration
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -71,7 +72,8 @@ func (m *Manager) trimStaleSlots() {
 	_ = m.Exclusively(func(w *keyspace.Worker) { // fails only at shutdown
 		m.trimmingSlots = layout.SlotSet{}
 		if !m.engine.IsReplica() {
-			m.Authority.MarkTrimmed(w, list[:n])
+			hasKeys := func(slot int) bool { return m.space.SlotLen(slot) != 0 } // it stays stale, and is trimmed again
+			m.Authority.MarkTrimmed(w, slices.DeleteFunc(list[:n], hasKeys))
 		}
 	})
 }
