@@ -66,10 +66,14 @@ func writeFrame(conn net.Conn, payload string) error {
 	return err
 }
 
+// slowLoginTimeout is the election timeout of the tests in which a single login must succeed. A login has five times as
+// long, in which both ends derive a key. That takes seconds under the race detector.
+const slowLoginTimeout = 4 * time.Second
+
 func TestWhatOpensTheBus(t *testing.T) {
 	t.Parallel()
 	g := grouptest.Start(t, grouptest.Options{
-		Password: "admin", Args: []string{"--masteruser", "r", "--masterauth", "pw"},
+		Password: "admin", Args: []string{"--masteruser", "r", "--masterauth", "pw"}, ElectionTimeout: slowLoginTimeout,
 	})
 	g.Must(t, "ACL", "SETUSER", "r", "on", ">pw", "+psync")
 	n := g.AwaitHealthy(t)
