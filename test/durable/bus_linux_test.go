@@ -126,7 +126,9 @@ func TestFloodDoesNotEndOtherLogins(t *testing.T) {
 
 func TestLinksEnd(t *testing.T) {
 	t.Parallel()
-	g := grouptest.Start(t, grouptest.Options{Password: "old", Args: []string{"--loglevel", "verbose"}})
+	g := grouptest.Start(t, grouptest.Options{
+		Password: "old", Args: []string{"--loglevel", "verbose"}, ElectionTimeout: slowLoginTimeout,
+	})
 	g.Passwords = []string{"old", "new"}
 	n := g.Nodes[0]
 	greet := func(from byte) (send func() bool) {
