@@ -14,7 +14,9 @@ import (
 // trackingTable maps key names, regardless of database, to the sessions that may have cached them. Entries are added
 // and removed under the key's stripe lock, except when they are evicted because the table is full.
 //
-// The table uses lock striping. Each stripe's mutex is a leaf lock.
+// The table uses lock striping. A stripe stays locked until the invalidations for a removed entry have been sent.
+// Otherwise a concurrent write could find no entry, and be acknowledged before the sessions are told. The lock of a
+// key does not prevent that, because eviction does not take it, and a name has one such lock in each database.
 type trackingTable struct {
 	Keys  atomic.Int64
 	Items atomic.Int64 // number of (key, session) pairs
@@ -95,33 +97,41 @@ func (t *trackingTable) addToCounters(keys, items, bytes int64) {
 	t.bytes.Add(bytes)
 }
 
-// take removes a key and returns the sessions that had read it. ok is false if the key was not tracked.
-func (t *trackingTable) take(key []byte) (r readers, ok bool) {
+// take removes a key, if it is tracked, and calls invalidate with the sessions that had read it. invalidate must not
+// use the table.
+func (t *trackingTable) take(key []byte, invalidate func(readers)) {
 	st := t.stripe(key)
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	if r, ok = st.keys[string(key)]; ok {
+	if r, ok := st.keys[string(key)]; ok {
 		delete(st.keys, string(key))
 		t.countRemoval(len(key), &r)
+		invalidate(r)
 	}
-	return r, ok
 }
 
-// takeAny removes a random key. ok is false if the table is empty.
-func (t *trackingTable) takeAny() (key string, r readers, ok bool) {
+// takeAny is like take for a random key. It returns false if the table is empty.
+func (t *trackingTable) takeAny(invalidate func(key string, r readers)) bool {
 	first := rand.IntN(trackingStripes)
 	for i := range trackingStripes {
-		st := &t.stripes[(first+i)%trackingStripes]
-		st.mu.Lock()
-		for key, r = range st.keys {
-			delete(st.keys, key)
-			t.countRemoval(len(key), &r)
-			st.mu.Unlock()
-			return key, r, true
+		if t.takeFrom(&t.stripes[(first+i)%trackingStripes], invalidate) {
+			return true
 		}
-		st.mu.Unlock()
 	}
-	return "", readers{}, false
+	return false
+}
+
+// takeFrom is like takeAny for one stripe.
+func (t *trackingTable) takeFrom(st *trackingStripe, invalidate func(key string, r readers)) bool {
+	st.mu.Lock()
+	defer st.mu.Unlock()
+	for key, r := range st.keys {
+		delete(st.keys, key)
+		t.countRemoval(len(key), &r)
+		invalidate(key, r)
+		return true
+	}
+	return false
 }
 
 func (t *trackingTable) countRemoval(keyLen int, r *readers) {
@@ -150,20 +160,14 @@ func (k *Tracking) limitTracking(l *engine.Loop, maxKeys, maxEvictions int) bool
 	isTooLarge := func() bool {
 		return (maxKeys != 0 && table.Keys.Load() > int64(maxKeys)) || !k.engine.MayRetain(table.bytes.Load(), 0)
 	}
+	invalidate := func(key string, r readers) { k.invalidateReaders(l, []byte(key), r, nil) }
 	for ; isTooLarge(); maxEvictions-- {
 		if maxEvictions == 0 {
 			return false
 		}
-		key, r, ok := table.takeAny()
-		if !ok {
+		if !table.takeAny(invalidate) {
 			break // another thread emptied the table
 		}
-		names := singleKeyArray([]byte(key))
-		r.each(func(t *tracker) {
-			if m := t.mode.Load(); m != nil && !m.bcast {
-				k.invalidate(l, t, m, names)
-			}
-		})
 	}
 	return true
 }
@@ -196,10 +200,12 @@ func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.
 			k.Prefixes.recordChange(pending, key, nil)
 		}
 	}
-	r, ok := k.Table.take(key)
-	if !ok {
-		return
-	}
+	k.Table.take(key, func(r readers) { k.invalidateReaders(l, key, r, writer) })
+}
+
+// invalidateReaders sends an invalidation for key to the sessions in r that still track their reads. writer is the
+// session that has changed the key, or nil.
+func (k *Tracking) invalidateReaders(l *engine.Loop, key []byte, r readers, writer *tracker) {
 	var names []byte
 	r.each(func(t *tracker) {
 		m := t.mode.Load()

@@ -18,28 +18,33 @@ func TestTrackingTableModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		table.clear()
 		model := map[string]map[*tracker]bool{}
-		took := func(key string, r readers, ok bool) {
-			got := map[*tracker]bool{}
-			if ok {
-				r.each(func(t *tracker) { got[t] = true })
+		took := func(key string, r readers) {
+			if mu := &table.stripe([]byte(key)).mu; mu.TryLock() {
+				mu.Unlock()
+				t.Fatalf("%s: a concurrent write would neither find the entry nor wait for its invalidations", key)
 			}
-			if ok != (model[key] != nil) || !maps.Equal(got, model[key]) || (ok && r.size() != len(got)) {
+			got := map[*tracker]bool{}
+			r.each(func(t *tracker) { got[t] = true })
+			if !maps.Equal(got, model[key]) || r.size() != len(got) {
 				t.Fatalf("%s: got %v, want %v", key, got, model[key])
 			}
 			delete(model, key)
+		}
+		take := func(key string) {
+			table.take([]byte(key), func(r readers) { took(key, r) })
+			if model[key] != nil {
+				t.Fatalf("%s: got no entry, want %v", key, model[key])
+			}
 		}
 		for range rapid.IntRange(1, 60).Draw(t, "steps") {
 			key := rapid.StringMatching("[a-e]{0,2}").Draw(t, "key")
 			switch rapid.IntRange(0, 9).Draw(t, "what") {
 			case 0, 1:
-				r, ok := table.take([]byte(key))
-				took(key, r, ok)
+				take(key)
 			case 2:
-				any, r, ok := table.takeAny()
-				if !ok && len(model) != 0 {
+				if !table.takeAny(took) && len(model) != 0 {
 					t.Fatal("takeAny found no key in a non-empty table")
 				}
-				took(any, r, ok)
 			default:
 				by := rapid.SampledFrom(sessions).Draw(t, "by")
 				table.add([]byte(key), by)
@@ -57,8 +62,7 @@ func TestTrackingTableModel(t *testing.T) {
 			}
 		}
 		for key := range maps.Clone(model) {
-			r, ok := table.take([]byte(key))
-			took(key, r, ok)
+			take(key)
 		}
 		if n := table.bytes.Load(); n != 0 {
 			t.Fatalf("an empty table reports %d bytes, want 0", n)
