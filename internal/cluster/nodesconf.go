@@ -101,7 +101,7 @@ func ParseExport(word string) (*Export, error) {
 	}
 	id, idErr := url.QueryUnescape(fields[0])
 	epoch, epochErr := strconv.ParseUint(fields[3], 10, 64)
-	slots, slotsErr := ParseSlots(fields[4])
+	slots, slotsErr := layout.ParseSlots(fields[4])
 	if err := cmp.Or(idErr, epochErr, slotsErr); err != nil {
 		return nil, fmt.Errorf("export of slots: %w", err)
 	}
@@ -182,7 +182,7 @@ func (s *State) loadVars(words []string) error {
 		n, err := strconv.ParseUint(words[i+1], 10, 64)
 		switch {
 		case words[i] == "staleSlots":
-			s.stale, err = ParseSlots(words[i+1])
+			s.stale, err = layout.ParseSlots(words[i+1])
 		case words[i] == "export":
 			s.export, err = ParseExport(words[i+1])
 			s.exportPhase, s.exportSince = ExportUnresolved, s.Now
@@ -364,38 +364,11 @@ func (s *State) loadSlots(n *Node, word string) error {
 		}
 		return nil
 	}
-	r, err := loadRange(word)
+	r, err := layout.ParseRange(word)
 	for slot := r.From; err == nil && slot <= r.To; slot++ {
 		if s.slots[slot] == nil {
 			s.assignSlot(n, slot)
 		}
 	}
 	return err
-}
-
-// loadRange parses a slot or a range of slots.
-func loadRange(word string) (Range, error) {
-	first, last, isRange := strings.Cut(word, "-")
-	if !isRange {
-		last = first
-	}
-	from, err := strconv.Atoi(first)
-	to, err2 := strconv.Atoi(last)
-	if err != nil || err2 != nil || from < 0 || from >= Slots || to < 0 || to >= Slots {
-		return Range{}, fmt.Errorf("invalid slot %q", word)
-	}
-	return Range{From: from, To: to}, nil
-}
-
-// ParseSlots parses a comma-separated list of slots and ranges of slots.
-func ParseSlots(list string) (SlotSet, error) {
-	var ranges []Range
-	for word := range strings.SplitSeq(list, ",") {
-		r, err := loadRange(word)
-		if err != nil {
-			return SlotSet{}, err
-		}
-		ranges = append(ranges, r)
-	}
-	return layout.SetOf(ranges), nil
 }

@@ -2,9 +2,11 @@ package layout
 
 import (
 	"encoding/binary"
+	"fmt"
 	"iter"
 	"math/bits"
 	"strconv"
+	"strings"
 
 	"vermilion/internal/base/crc"
 )
@@ -124,4 +126,31 @@ func SetOf(ranges []Range) (set SlotSet) {
 		}
 	}
 	return set
+}
+
+// ParseRange parses a slot or a range of slots.
+func ParseRange(word string) (Range, error) {
+	first, last, isRange := strings.Cut(word, "-")
+	if !isRange {
+		last = first
+	}
+	from, err := strconv.Atoi(first)
+	to, err2 := strconv.Atoi(last)
+	if err != nil || err2 != nil || from < 0 || from >= Slots || to < 0 || to >= Slots {
+		return Range{}, fmt.Errorf("invalid slot %q", word)
+	}
+	return Range{From: from, To: to}, nil
+}
+
+// ParseSlots parses a comma-separated list of slots and ranges of slots.
+func ParseSlots(list string) (SlotSet, error) {
+	var ranges []Range
+	for word := range strings.SplitSeq(list, ",") {
+		r, err := ParseRange(word)
+		if err != nil {
+			return SlotSet{}, err
+		}
+		ranges = append(ranges, r)
+	}
+	return SetOf(ranges), nil
 }

@@ -207,18 +207,13 @@ func parseValkeyImport(c *command.Ctx) (update func(*cluster.State), ok bool) {
 	return hideSlotsFunc(slots), ok
 }
 
-// parseRedisTask parses the subcommand "CONF ASM-TASK id:source:target:operation:state:ranges" from a Redis master. It
-// returns nil unless the operation is an import.
+// parseRedisTask parses the subcommand CONF ASM-TASK from a Redis master. It returns nil unless the task is an import.
 func parseRedisTask(c *command.Ctx) func(*cluster.State) {
 	if len(c.Args) != 5 || !c.Is(3, "asm-task") {
 		return nil
 	}
-	fields := strings.Split(string(c.Args[4]), ":")
-	if len(fields) != 6 || fields[3] != "import" {
-		return nil
-	}
-	slots, err := cluster.ParseSlots(strings.ReplaceAll(fields[5], " ", ","))
-	if err != nil {
+	slots, _, isImport := layout.ParseRedisImport(string(c.Args[4]))
+	if !isImport {
 		return nil
 	}
 	return hideSlotsFunc(slots)

@@ -8,6 +8,7 @@ import (
 	"vermilion/internal/command"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/slotmigration"
@@ -95,6 +96,7 @@ func (p *protocol) accept(imp *slotmigration.Import, state *cluster.State, epoch
 	t := imp.Move()
 	err := imp.Commit(func() error { return state.AcceptImport(t.ID, &t.Slots, t.Source, epoch, imp.PausedAt) })
 	if err == nil {
+		p.engine.Changes.Replicate(-1, layout.ImportMark(t.Ranges)...)
 		p.replicate(t.Ranges, "TAKEN")
 	}
 	return err

@@ -17,9 +17,10 @@ import (
 // name such positions. In the order of preference, a slot is taken:
 //
 //  1. At the cut, if the claims before and after the cut both have it.
-//  2. If only the claim before the cut has it: before the first deletion that follows. A slot leaves a shard only
+//  2. At the cut, if the claim after the cut has it, and the log shows that it had arrived by then; see arrival.go.
+//  3. If only the claim before the cut has it: before the first deletion that follows. A slot leaves a shard only
 //     through deletions, whichever way it is migrated.
-//  3. At the last claim of any shard that has it, or from both ends of a repository.Import; see migration.go.
+//  4. At the last claim of any shard that has it, or from both ends of a repository.Import; see migration.go.
 //
 // Times only say which of several true states is the most recent.
 
@@ -90,7 +91,13 @@ func (s *selection) chooseSlots(cuts []repository.Cut, fixed int) error {
 		return err
 	}
 	s.noteTimes(usable, won, fixed)
+	for _, sh := range usable {
+		if err := s.takeArrivals(sh, usable, &pending); err != nil {
+			return err
+		}
+	}
 	for i, sh := range usable {
+		won[i].Intersect(&pending)
 		if err := s.takeAtCut(sh, won[i], &pending); err != nil {
 			return err
 		}
@@ -110,7 +117,7 @@ func (s *selection) wantedSlots() (wanted layout.SlotSet) {
 		wanted.Add(slot)
 	}
 	if wanted.Len() == 0 {
-		return repository.SlotRanges{{0, layout.Slots - 1}}.Set()
+		return allSlots
 	}
 	return wanted
 }
@@ -179,7 +186,7 @@ func (s *selection) noteTimes(shards []*shard, won []layout.SlotSet, fixed int) 
 	}
 }
 
-// takeAtCut applies the first two rules to the slots that a shard has won, and removes those it takes from pending.
+// takeAtCut applies rules 1 and 3 to the slots that a shard has won, and removes those it takes from pending.
 func (s *selection) takeAtCut(sh *shard, slots layout.SlotSet, pending *layout.SlotSet) error {
 	var confirmed layout.SlotSet
 	switch {
@@ -205,6 +212,10 @@ func (s *selection) takeAtCut(sh *shard, slots layout.SlotSet, pending *layout.S
 	offset, err := s.firstDeletion(sh, &slots)
 	if err != nil || !s.catalog.Restorable(sh.at(offset)) {
 		return err
+	}
+	if offset == sh.Position.Offset && sh.after != nil { // a slot without keys leaves no deletions
+		s.warn("%s may have been changing their owner, and lack the writes of any other shard than %s",
+			describe(slots), sh.Shard)
 	}
 	pending.RemoveAll(&slots)
 	return s.take(sh, offset, slots)

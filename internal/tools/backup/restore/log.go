@@ -22,7 +22,8 @@ type Filter struct {
 	Since, Until time.Time
 	Renames      repository.Renames
 
-	refs []cmdtable.KeyRef
+	withStructure bool // also select the commands that only structure the stream
+	refs          []cmdtable.KeyRef
 }
 
 // An Entry is a recorded command.
@@ -43,7 +44,7 @@ func (f *Filter) matches(args [][]byte) bool {
 	if len(f.Commands) > 0 && !isAny(args[0], f.Commands...) {
 		return false
 	}
-	if len(f.Commands) == 0 && isAny(args[0], "ping", "replconf", "select", "multi", "exec") {
+	if len(f.Commands) == 0 && !f.withStructure && isAny(args[0], "ping", "replconf", "select", "multi", "exec") {
 		return false
 	}
 	if f.Keys == nil || isAny(args[0], "flushall", "flushdb", "swapdb", "trimslots", "sflush") {

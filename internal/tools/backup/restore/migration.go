@@ -22,16 +22,8 @@ func (s *selection) firstDeletion(sh *shard, slots *layout.SlotSet) (int64, erro
 		return sh.claim.End, nil
 	}
 	first := sh.Position.Offset
-	isInSlots := func(key []byte) bool { return slots.Has(crc.Slot(key)) }
-	commands := []string{"del", "unlink", "trimslots", "sflush", "cluster"}
-	err := s.scan(sh, sh.claim.End, sh.Position.Offset, commands, func(e *Entry) {
-		deletes := true
-		if isAny(e.Args[0], "del", "unlink") {
-			deletes = slices.ContainsFunc(e.Args[1:], isInSlots)
-		} else if is(e.Args[0], "cluster") {
-			deletes = is(e.Args[1], "flushslot")
-		}
-		if deletes {
+	err := s.scan(sh, sh.claim.End, sh.Position.Offset, deletingCommands, func(e *Entry) {
+		if deleted := deletedSlots(e.Args); deleted.Overlaps(slots) {
 			first = min(first, e.Transaction.Offset)
 		}
 	})
@@ -44,11 +36,14 @@ func (s *selection) roundTrips(sh *shard) (slots layout.SlotSet, _ error) {
 	if sh.after.Epoch == sh.claim.Epoch || s.skipsPayloads {
 		return slots, nil
 	}
-	if !s.catalog.HasLog(sh.claim.End, sh.at(sh.after.Start)) {
+	if !s.hasLogBetweenClaims(sh) {
 		return sh.claim.Slots.Set(), nil
 	}
-	commands := []string{"restore", "restore-asking", "trimslots", "cluster"}
+	commands := []string{"restore", "restore-asking", "trimslots", "cluster", "replconf"}
 	err := s.scan(sh, sh.claim.End, sh.after.Start, commands, func(e *Entry) {
+		if imported, ok := layout.ParseImportMark(e.Args); ok {
+			slots.AddAll(&imported)
+		}
 		if isAny(e.Args[0], "restore", "restore-asking") {
 			slots.Add(crc.Slot(e.Args[1]))
 			return
@@ -102,10 +97,11 @@ func (s *selection) checkSlotsStayed(p *part, offset int64) error {
 	return nil
 }
 
-// scan calls visit for the given commands, if they have arguments, between two offsets of a shard's log.
+// scan calls visit for the given commands, or for all if commands is nil, between two offsets of a shard's log. It
+// leaves out those without arguments.
 func (s *selection) scan(sh *shard, start, end int64, commands []string, visit func(*Entry)) error {
 	r := repository.Range{Shard: sh.Shard, ID: sh.Position.ID, Start: start, End: end}
-	filter := &Filter{Commands: commands, Renames: s.Renames}
+	filter := &Filter{Commands: commands, Renames: s.Renames, withStructure: true}
 	err := readLog(s.ctx, s.catalog, r, filter, &meter{bar: new(progress.Bar)}, func(e *Entry) error {
 		if len(e.Args) > 1 {
 			visit(e)
