@@ -161,7 +161,7 @@ func (a *Archiver) Run(ctx context.Context) error {
 	a.fail = fail
 	resumed := a.resume()
 	background.Go(func() { a.spool.upload(uploading, a.join) })
-	if ranges, ok := a.reach(following, resumed); ok {
+	if isCluster, ok := a.reach(following, resumed); ok {
 		if a.Once {
 			background.Go(func() { a.stopAfterBases(following) })
 		} else {
@@ -170,7 +170,7 @@ func (a *Archiver) Run(ctx context.Context) error {
 		if a.VerifyInterval > 0 {
 			background.Go(func() { a.verifyRegularly(following) })
 		}
-		a.follow(following, ranges)
+		a.follow(following, isCluster)
 	}
 	if (ctx.Err() == nil || a.Once) && !errors.Is(context.Cause(following), errDone) {
 		return context.Cause(following)
@@ -182,9 +182,9 @@ func (a *Archiver) Run(ctx context.Context) error {
 	return nil
 }
 
-// reach waits until the source answers and, unless the run has resumed, the repository has admitted it. It returns the
-// slots if the source is a cluster, and reports false if ctx is canceled first.
-func (a *Archiver) reach(ctx context.Context, resumed bool) ([]topology.SlotRange, bool) {
+// reach waits until the source answers and, unless the run has resumed, the repository has admitted it. ok is false if
+// ctx is canceled first.
+func (a *Archiver) reach(ctx context.Context, resumed bool) (isCluster, ok bool) {
 	problems := problemLog{log: a.Log}
 	for delay := time.Duration(0); sleep(ctx, delay); delay = retryInterval {
 		ranges, err := a.source.SlotMap()
@@ -197,13 +197,13 @@ func (a *Archiver) reach(ctx context.Context, resumed bool) ([]topology.SlotRang
 			err = a.join(ctx)
 		}
 		if err == nil {
-			return ranges, true
+			return ranges != nil, true
 		}
 		if ctx.Err() == nil {
 			a.report(&problems, "cannot start before the repository has this source and these options", err)
 		}
 	}
-	return nil, false
+	return false, false
 }
 
 // errDone ends a run that was to take only one base of each shard.
@@ -219,12 +219,15 @@ func (a *Archiver) stopAfterBases(ctx context.Context) {
 }
 
 // follow runs the shards until ctx is canceled and they have spooled everything.
-func (a *Archiver) follow(ctx context.Context, ranges []topology.SlotRange) {
-	if ranges != nil {
-		a.followCluster(ctx, ranges)
+func (a *Archiver) follow(ctx context.Context, isCluster bool) {
+	if isCluster {
+		a.followCluster(ctx)
 		return
 	}
-	a.startShard(ctx, repository.Single, a.source.FindMaster)
+	a.startShard(ctx, repository.Single, func() (clusterNode, error) {
+		host, err := a.source.FindMaster()
+		return clusterNode{host: host}, err
+	})
 	a.running.Wait()
 }
 

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"vermilion/internal/tools/remote"
-	"vermilion/internal/tools/topology"
 )
 
 const (
@@ -26,6 +25,16 @@ const (
 type clusterNode struct {
 	remote.Node
 	host string
+}
+
+// checkID returns an error unless the server that has answered at n's address with the given ID is n. An address that
+// a node has given up can go to a node of another cluster. Any server may answer at an address of the source, for which
+// n has no ID.
+func (n clusterNode) checkID(id string) error {
+	if n.ID != "" && id != n.ID {
+		return fmt.Errorf("%s is now the node %s instead of %s", n.host, id, n.ID)
+	}
+	return nil
 }
 
 // askNodes returns the nodes that the server at host knows. The first is the server itself.
@@ -52,8 +61,9 @@ type cluster struct {
 	*Archiver
 
 	// These belong to discover.
-	hosts []string          // the nodes to ask, in turn
-	names map[string]string // the shard of each master, by node ID
+	nodes  []clusterNode     // those to ask, in turn
+	misses int               // how many in a row have not described the cluster
+	names  map[string]string // the shard of each master, by node ID
 
 	stateMu    sync.Mutex
 	masters    map[string]shardMaster // by shard, according to gossip
@@ -66,18 +76,14 @@ type shardMaster struct {
 }
 
 // followCluster runs a shard for each master, also one without slots, which may be about to import some.
-func (a *Archiver) followCluster(ctx context.Context, ranges []topology.SlotRange) {
+func (a *Archiver) followCluster(ctx context.Context) {
 	c := &cluster{Archiver: a, names: map[string]string{}, masters: map[string]shardMaster{}, discovered: a.started}
-	c.hosts = slices.Clone(a.source.Hosts)
-	for _, r := range ranges {
-		c.hosts = append(c.hosts, r.Host)
-	}
 	a.mu.Lock()
 	a.cluster = c
 	a.mu.Unlock()
 	problems := problemLog{log: a.Log}
 	for turn := 0; ctx.Err() == nil; turn++ {
-		if err := c.discover(ctx, c.hosts[turn%len(c.hosts)]); err != nil {
+		if err := c.discover(ctx, c.nodeToAsk(turn)); err != nil {
 			a.report(&problems, "cannot find all shards", err)
 		}
 		sleep(ctx, discoveryInterval)
@@ -85,25 +91,50 @@ func (a *Archiver) followCluster(ctx context.Context, ranges []topology.SlotRang
 	a.running.Wait()
 }
 
+// nodeToAsk returns one of the known nodes. Once none of them answers, it also tries the addresses of the source, which
+// may lead to the same nodes at new addresses.
+func (c *cluster) nodeToAsk(turn int) clusterNode {
+	nodes := slices.Clone(c.nodes)
+	if c.misses >= len(c.nodes) {
+		for _, host := range c.source.Hosts {
+			nodes = append(nodes, clusterNode{host: host})
+		}
+	}
+	return nodes[turn%len(nodes)]
+}
+
+// dialNode connects to n, and returns the nodes that it knows.
+func (c *cluster) dialNode(n clusterNode) (*remote.Conn, []clusterNode, error) {
+	conn, err := c.source.Dial(n.host)
+	if err != nil {
+		return nil, nil, err
+	}
+	nodes, err := askNodes(conn, n.host)
+	if err == nil {
+		err = n.checkID(nodes[0].ID)
+	}
+	if err != nil {
+		conn.Close()
+		return nil, nil, err
+	}
+	return conn, nodes, nil
+}
+
 // discover asks one node for the masters, and starts and stops shards accordingly.
-func (c *cluster) discover(ctx context.Context, host string) error {
-	conn, err := c.source.Dial(host)
+func (c *cluster) discover(ctx context.Context, node clusterNode) error {
+	c.misses++
+	conn, nodes, err := c.dialNode(node)
 	if err != nil {
 		return err
 	}
-	nodes, err := askNodes(conn, host)
 	conn.Close()
-	if err != nil || !slices.ContainsFunc(nodes, func(n clusterNode) bool { return n.Slots != nil }) {
-		return err // without slots, the node has left the cluster
+	if !slices.ContainsFunc(nodes, func(n clusterNode) bool { return n.Slots != nil }) {
+		return nil // the node has left the cluster
 	}
 	masters, err := c.nameMasters(nodes)
-	c.hosts = nil
-	for _, n := range nodes {
-		if !n.Is("fail", "fail?", "noaddr", "handshake") {
-			c.hosts = append(c.hosts, n.host)
-		}
-	}
-	slices.Sort(c.hosts)
+	c.misses = 0
+	c.nodes = slices.DeleteFunc(nodes, func(n clusterNode) bool { return n.Is("fail", "fail?", "noaddr", "handshake") })
+	slices.SortFunc(c.nodes, func(a, b clusterNode) int { return strings.Compare(a.ID, b.ID) })
 
 	c.stateMu.Lock()
 	defer c.stateMu.Unlock()
@@ -127,7 +158,7 @@ func (c *cluster) discover(ctx context.Context, host string) error {
 		delete(absent, s.name)
 	}
 	for name := range absent {
-		c.startShard(ctx, name, func() (string, error) { return c.findMaster(name) })
+		c.startShard(ctx, name, func() (clusterNode, error) { return c.findMaster(name) })
 	}
 	return err
 }
@@ -165,7 +196,7 @@ func (c *cluster) shardOf(n clusterNode) (string, error) {
 	if name := c.names[n.ID]; name != "" {
 		return name, nil
 	}
-	conn, err := c.source.Dial(n.host)
+	conn, _, err := c.dialNode(n)
 	if err != nil {
 		return "", err
 	}
@@ -183,13 +214,13 @@ func (c *cluster) shardOf(n clusterNode) (string, error) {
 	return reply.Str, nil
 }
 
-func (c *cluster) findMaster(shard string) (string, error) {
+func (c *cluster) findMaster(shard string) (clusterNode, error) {
 	c.stateMu.Lock()
 	defer c.stateMu.Unlock()
 	if m, ok := c.masters[shard]; ok {
-		return m.host, nil
+		return m.clusterNode, nil
 	}
-	return "", errors.New("the shard has no master")
+	return clusterNode{}, errors.New("the shard has no master")
 }
 
 func (a *Archiver) knownCluster() *cluster {

@@ -31,7 +31,7 @@ type shard struct {
 	*Archiver
 	name       string
 	log        *slog.Logger
-	findMaster func() (string, error)
+	findMaster func() (clusterNode, error)
 	stop       context.CancelFunc
 
 	master   atomic.Pointer[status] // the newest; nil until there is one
@@ -66,7 +66,7 @@ type shard struct {
 }
 
 // startShard starts following a shard, until ctx is canceled or its stop function is called.
-func (a *Archiver) startShard(ctx context.Context, name string, findMaster func() (string, error)) {
+func (a *Archiver) startShard(ctx context.Context, name string, findMaster func() (clusterNode, error)) {
 	s := &shard{
 		Archiver: a, name: name, log: a.Log, findMaster: findMaster, tip: a.spool.loadTip(name),
 		pollSoon: make(chan struct{}, 1), baseDue: make(chan time.Time, 1),
@@ -109,18 +109,18 @@ func (s *shard) watch(ctx context.Context) {
 
 // watchMaster polls the current master until it fails or is replaced.
 func (s *shard) watchMaster(ctx context.Context, problems *problemLog) error {
-	host, err := s.findMaster()
+	node, err := s.findMaster()
 	if err != nil {
 		return err
 	}
-	c, err := s.source.DialData(host)
+	c, err := s.source.DialData(node.host)
 	if err != nil {
 		return err
 	}
 	defer c.Close()
 	var previous *status
 	for found := time.Now(); ; {
-		master, err := s.poll(c, host, previous)
+		master, err := s.poll(c, node, previous)
 		if err != nil {
 			return err
 		}
@@ -137,7 +137,7 @@ func (s *shard) watchMaster(ctx context.Context, problems *problemLog) error {
 		// A master that is cut off does not know that it has been replaced. A Raft leader does.
 		if time.Since(found) > time.Second && !s.source.IsGroup() {
 			found = time.Now()
-			if current, err := s.findMaster(); err == nil && current != host {
+			if current, err := s.findMaster(); err == nil && current.host != node.host {
 				return nil
 			}
 		}
@@ -145,19 +145,22 @@ func (s *shard) watchMaster(ctx context.Context, problems *problemLog) error {
 }
 
 // poll returns the status of the master. previous is the last one on the same connection, or nil.
-func (s *shard) poll(c *remote.Conn, host string, previous *status) (*status, error) {
+func (s *shard) poll(c *remote.Conn, node clusterNode, previous *status) (*status, error) {
 	ask, inCluster := s.askTimeline, s.name != repository.Single
 	if inCluster {
 		ask = s.askMember
 	}
-	master, err := ask(c, host)
+	master, err := ask(c, node.host)
 	if err != nil {
+		return nil, err
+	}
+	if err := node.checkID(master.self.ID); err != nil {
 		return nil, err
 	}
 	s.noteRelease(master, previous)
 	switch {
 	case !master.isMaster() && (inCluster || s.source.FailsOver()):
-		return nil, fmt.Errorf("%s is no longer a master", host)
+		return nil, fmt.Errorf("%s is no longer a master", node.host)
 	case !master.isCurrent():
 		return nil, master.refusal()
 	}
