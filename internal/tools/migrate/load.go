@@ -34,6 +34,8 @@ type LoadOptions struct {
 	// Expansion returns the bytes of memory that a byte of the file takes in a server with or without
 	// value-compression. It is called after Produce.
 	Expansion func(compressed bool) float64
+	// IndexSize returns the size of one of the file's search indexes. It is called after Produce.
+	IndexSize func(name string) IndexSize
 
 	Problems  io.Writer
 	Conflicts io.Writer // receives a line for each conflict; may be nil
@@ -129,7 +131,7 @@ func (m *migration) checkLoad(to *client, o LoadOptions) error {
 	}
 	d := m.newDryRun(to)
 	c := &collisions{migration: m, to: to, search: newDefinitions(), demands: map[string]demand{}}
-	c.cleansUp = !o.DryRun
+	c.cleansUp, c.indexSize = !o.DryRun, o.IndexSize
 	c.reportsKeys = o.DryRun || o.OnConflict != KeepOnConflict // otherwise the copier reports the keys that it keeps
 	err := consume(to, o.Produce, func(in *rdb.Reader) error {
 		d.visit = func(r *rdb.Record) error { return c.add(in, r) }
@@ -150,9 +152,13 @@ func (m *migration) checkLoad(to *client, o LoadOptions) error {
 		m.report.logf("would turn on value-compression in the target")
 	}
 	if !o.AllowEviction {
+		if err := c.addIndexDemands(c.newIndexes()); err != nil {
+			return err
+		}
 		if m.memory, err = checkMemory(to, c.demands, o.Expansion(compressed), m.report); err != nil {
 			return err
 		}
+		m.search.memory = m.memory
 	}
 	return d.checkSupport()
 }
@@ -166,6 +172,8 @@ type collisions struct {
 	offsets   []int64  // where the value of each starts in the file
 	libraries []string // their code
 	search    *definitions
+	existing  *definitions // those of the target; nil if the file has none
+	indexSize func(name string) IndexSize
 
 	reportsKeys bool
 	cleansUp    bool              // remove what an interrupted load has staged, which takes memory that this one needs
@@ -287,6 +295,7 @@ func (c *collisions) checkIndexes() error {
 	if err != nil {
 		return err
 	}
+	c.existing = existing
 	for name, ours := range c.search.indexes {
 		if theirs, ok := existing.indexes[name]; ok && !sameIndex(ours, theirs) {
 			c.report.definitionDiffers("index", name)

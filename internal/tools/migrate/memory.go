@@ -25,10 +25,11 @@ type demand struct {
 	written int64 // bytes of the RDB file
 	freed   int64 // bytes of memory in the values that are replaced
 	overlap int64 // the most that is written before the value that it replaces is freed
+	indexed int64 // bytes of memory that new search indexes need for the keys that the master has
 }
 
 func (d demand) plus(written, freed int64) demand {
-	return demand{d.written + written, d.freed + freed, max(d.overlap, min(written, freed))}
+	return demand{d.written + written, d.freed + freed, max(d.overlap, min(written, freed)), d.indexed}
 }
 
 // memoryUsage returns the bytes that keys take in the target, as far as it tells.
@@ -56,9 +57,15 @@ func checkMemory(to *client, demands map[string]demand, expansion float64, r *re
 		}
 		d := demands[host]
 		needed := max(int64(float64(d.written)*expansion)-d.freed, 0) + d.overlap
-		if free, known := freeMemory(info); known && needed > free {
+		withIndexes := d.indexed + max(needed, min(d.indexed, maxIndexReserve)) // the keys follow the indexing
+		switch free, known := freeMemory(info); {
+		case !known:
+		case needed > free:
 			r.problem("the keys need about %d kB in %s, which has %d kB left; "+memoryAdvice, needed/1000, host,
 				free/1000)
+		case withIndexes > free:
+			r.problem("with the search indexes, the restore needs about %d kB in %s, which has %d kB left; "+
+				indexAdvice, withIndexes/1000, host, free/1000)
 		}
 		if info.Int("maxmemory") > 0 {
 			guard = &memoryGuard{expansion: max(expansion, 1)} // a single batch may not shrink

@@ -27,6 +27,7 @@ type searchCopier struct {
 	provisional   bool
 	targetInUse   bool         // applications use the target already, as after a cutover
 	keepsExisting bool         // add leaves the indexes and aliases of the target alone
+	memory        *memoryGuard // nil if the target may evict
 	copied        *definitions // the names that this process has created in the target
 }
 
@@ -76,16 +77,19 @@ func (s *searchCopier) add(to *client, want *definitions, atCutover bool) error 
 	if err != nil {
 		return fmt.Errorf("target: %w", err)
 	}
-	var commands [][]string
 	for _, name := range slices.Sorted(maps.Keys(want.indexes)) {
 		switch _, exists := got.indexes[name]; {
 		case exists && s.keepsExisting:
 		case want.namesOnly:
 			s.fail(name, unreadableIndex)
 		case !sameIndex(want.indexes[name], got.indexes[name]):
-			commands = append(commands, want.indexes[name]...)
+			create := func() error { return s.applyAll(to, want.indexes[name], atCutover) }
+			if err := s.memory.buildIndex(to, name, create); err != nil {
+				return err
+			}
 		}
 	}
+	var commands [][]string
 	for alias, index := range want.aliases {
 		if _, exists := got.aliases[alias]; !exists || !s.keepsExisting {
 			commands = append(commands, []string{"FT.ALIASUPDATE", alias, index})
@@ -94,6 +98,10 @@ func (s *searchCopier) add(to *client, want *definitions, atCutover bool) error 
 	for name, words := range want.dictionaries {
 		commands = append(commands, slices.AppendSeq([]string{"FT.DICTADD", name}, maps.Keys(words)))
 	}
+	return s.applyAll(to, commands, atCutover)
+}
+
+func (s *searchCopier) applyAll(to *client, commands [][]string, atCutover bool) error {
 	for _, words := range commands {
 		if err := s.apply(to, words, atCutover); err != nil {
 			return err
@@ -142,8 +150,7 @@ func (s *searchCopier) apply(to *client, words []string, atCutover bool) error {
 		return nil
 	}
 	name, args := words[1], words[1:]
-	// The documents are kept, because their deletion is replicated separately.
-	drop := []string{"FT._DROPINDEXIFX", name, "_FORCEKEEPDOCS"}
+	drop := dropIndexCommand(name) // the deletion of the documents is replicated separately
 	switch command := strings.TrimPrefix(strings.ToUpper(words[0]), "_"); command {
 	case "FT.CREATE", "FT._CREATEIFNX":
 		if reason := s.obstacle(words, atCutover); reason != "" {
@@ -173,6 +180,11 @@ func (s *searchCopier) apply(to *client, words []string, atCutover bool) error {
 	default:
 		return s.run(to, append([]string{command}, args...))
 	}
+}
+
+// dropIndexCommand returns the command that drops an index if it exists, and keeps its documents.
+func dropIndexCommand(name string) []string {
+	return []string{"FT._DROPINDEXIFX", name, "_FORCEKEEPDOCS"}
 }
 
 // run runs commands on the target until one is rejected. Any node of a cluster passes them on to the others.

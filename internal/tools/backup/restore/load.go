@@ -162,7 +162,12 @@ func (j *job) replayLog(p *part, log *repository.Log, search *probe) error {
 }
 
 // measure records what j.scratch holds. It used the given bytes of memory when it was empty.
-func (j *job) measure(p *part, empty int64) error {
+func (j *job) measure(p *part, empty int64) (err error) {
+	if j.Target != nil && !j.AllowEviction { // the estimate for the target must include the indexes
+		if p.indexes, err = j.scratch.awaitIndexes(); err != nil {
+			return err
+		}
+	}
 	memory, saved, err := j.scratch.dataMemory()
 	if err != nil {
 		return err

@@ -108,7 +108,8 @@ type part struct {
 	digest  string
 	memory  int64 // the bytes that the data takes in the scratch server
 	saved   int64 // the bytes that it would take in addition without compression
-	size    int64 // the bytes of its snapshot
+	size    int64 // the bytes of its snapshot, without the contents of search indexes
+	indexes map[string]migrate.IndexSize
 }
 
 // Run restores a state. If it fails, no file is written, and a target is unchanged unless the error says otherwise.
@@ -210,7 +211,7 @@ func (j *job) toStream() error {
 func (j *job) toServer() error {
 	result, err := migrate.Load(migrate.LoadOptions{
 		Target: j.Target, OnConflict: j.OnConflict, DryRun: j.DryRun, AllowEviction: j.AllowEviction,
-		Problems: j.Problems, Conflicts: j.Conflicts, Expansion: j.expansion,
+		Problems: j.Problems, Conflicts: j.Conflicts, Expansion: j.expansion, IndexSize: j.indexSize,
 		Produce: func(w io.Writer) error {
 			_, err := j.write(w)
 			return err
