@@ -298,3 +298,39 @@ func TestReplacingNeedsMemoryForBoth(t *testing.T) {
 	_, err := s.do("restore", "--replace", "--target", v.Addr)
 	wantRefusalWith(t, err, "nothing was written")
 }
+
+// The log has the writes of an earlier undo, whose names are taken if the mistake is skipped.
+func TestSkipAfterUndo(t *testing.T) {
+	t.Parallel()
+	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
+	v.c.Must(t, "SET", "small", "1")
+	v.c.Must(t, "RPUSH", "jobs", "old")
+	v.c.Must(t, "XADD", "large", "1", "f", strings.Repeat("x", 2<<20))
+	v.c.Must(t, strings.Fields("FT.CREATE i SCHEMA t TAG")...)
+	v.c.Must(t, "FT.ALIASADD", "alias", "i")
+	r.follow(v.Addr)
+	r.awaitBase(1)
+	v.c.Must(t, "FLUSHALL")
+	r.record(v.Server, "RPUSH jobs new")
+	var entry struct{ Position string }
+	decode(t, r.must("log", "--command", "flushall", "--json"), &entry)
+	r.must("restore", "--before", entry.Position, "--on-conflict", "keep", "--target", v.Addr)
+	r.must("restore", "--skip", entry.Position, "--replace", "--target", v.Addr)
+	v.want(t, "LRANGE jobs 0 -1", `*[$"old" $"new"]`)
+	v.want(t, "INCR small", ":2")
+	v.want(t, "XLEN large", ":1")
+	v.want(t, "DBSIZE", ":3")
+	v.c.Must(t, "FT.SEARCH", "alias", "*")
+}
+
+// A queue was empty again when an undo put its old value in place. With the mistake skipped, it has other content then.
+func TestSkipAfterUndoOfLargeValue(t *testing.T) {
+	t.Parallel()
+	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	s.log(format.Single, 1, "RPUSH jobs old")
+	mistake := position{idOf(format.Single), s.tips[format.Single].Offset}.String()
+	s.log(format.Single, 2, "DEL jobs", "RPUSH jobs done", "LPOP jobs", "RPUSH staged old", "RENAMENX staged jobs")
+	s.into(v, "--skip", mistake)
+	v.want(t, "LRANGE jobs 0 -1", `*[$"old"]`)
+	v.want(t, "DBSIZE", ":1")
+}

@@ -32,6 +32,8 @@ type replayer struct {
 	spared  *sparedKeys // nil if there are none; dropExpired is put off in the same way
 	now     int64       // the deadlines before this time have passed, in Unix ms
 	dropped int64       // the keys and elements that dropExpired has deleted
+
+	hasSkipped bool // the data may differ from that of the source
 }
 
 // logged is a command of the stream.
@@ -73,6 +75,7 @@ func (r *replayer) add(c logged) error {
 func (r *replayer) apply(c logged) error {
 	args := c.args
 	if c.isSkipped {
+		r.hasSkipped = true
 		r.spare(args)
 		return nil
 	}
@@ -102,6 +105,9 @@ func (r *replayer) apply(c logged) error {
 		if err := r.trim(); err != nil {
 			return err
 		}
+	}
+	if r.hasSkipped {
+		return r.sendOverwriting(args)
 	}
 	return r.send(args...)
 }

@@ -47,6 +47,23 @@ func (s *skipper) check() error {
 	return nil
 }
 
+// sendOverwriting sends a command that follows a skipped one. The commands with which a restore puts a whole value or
+// an index in place are in the log only if the name was free. They must have the same effect if a skip has left it
+// taken, or an earlier undo of the same mistake would make the replay fail.
+func (r *replayer) sendOverwriting(args [][]byte) error {
+	switch name := args[0]; {
+	case isAny(name, "restore", "restore-asking"):
+		args = slices.Concat(args, resp.Args("REPLACE")) // the option may be repeated
+	case is(name, "renamenx"):
+		args = slices.Concat(resp.Args("RENAME"), args[1:])
+	case is(name, "ft.create") && len(args) > 2 && !is(args[2], "replace"):
+		if err := r.send([]byte("FT._DROPINDEXIFX"), args[1], []byte("_FORCEKEEPDOCS")); err != nil {
+			return err
+		}
+	}
+	return r.send(args...)
+}
+
 // If a deletion is left out, a key that the application has created again would inherit the deadline of the old one.
 // Once that has passed, the new writes would be lost with the old value. The deletion is therefore still carried out
 // for what has expired, which would not be restored anyway.
