@@ -74,6 +74,9 @@ func (in *invocation) list(ctx context.Context, repo *repository.Repository) err
 			listed.Inexact = append(listed.Inexact, listedPeriod{From: p.From, To: p.To})
 		}
 		l.Ranges = append(l.Ranges, listed)
+		for _, p := range c.Unreplayable(r) {
+			l.Refused = append(l.Refused, listedRefusal{listedPeriod{r.Shard, p.From, p.To}, "--rename-command"})
+		}
 	}
 	for _, g := range c.Gaps() {
 		l.Gaps = append(l.Gaps, listedPeriod{g.Shard, g.From, g.To})

@@ -194,6 +194,7 @@ func (r *recorder) record(data []byte, now time.Time) error {
 		r.shard.noteActivity(now)
 		if r.scanner.unknown {
 			r.scanner.unknown = false
+			r.segment.Unknown = r.tip.LastWrite
 			r.shard.noteUnknownCommand(repository.Position{ID: r.tip.ID, Offset: r.tip.LastWrite})
 		}
 	}

@@ -141,7 +141,7 @@ func (f *frameReader) fits(frame Object, first bool) bool {
 			return false
 		}
 		whole.End, whole.To = f.object.End, f.object.To
-		whole.LastWrite = f.object.LastWrite
+		whole.LastWrite, whole.Unknown = f.object.LastWrite, f.object.Unknown
 		if !first {
 			whole.Start, whole.From = f.object.Start, f.object.From
 		}
@@ -209,7 +209,7 @@ func (f *frameReader) segment() Segment {
 	o := f.frame
 	s := Segment{
 		Shard: o.Shard, ID: o.ID, Start: o.Start, End: o.End, From: o.From, To: o.To, CatchUp: o.CatchUp,
-		DB: f.header.DB, EndDB: f.header.EndDB,
+		DB: f.header.DB, EndDB: f.header.EndDB, Unknown: o.Unknown,
 	}
 	mark := Mark{o.Start, o.From}
 	for _, step := range f.header.Marks {

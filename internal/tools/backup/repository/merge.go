@@ -76,13 +76,14 @@ func (c *Catalog) mergeGroups(now time.Time, short, long time.Duration) []*merge
 		w := &g.whole
 		alike := o.Writer == w.Writer && o.Shard == w.Shard && o.ID == w.ID && o.CatchUp == w.CatchUp
 		fits := alike && worthCopying(o) && worthCopying(g.parts[0]) && w.Size+o.Size <= maxMergeOutput
+		fits = fits && (o.Unknown > 0) == (w.Unknown > 0) // the name must still tell when unknown commands began
 		switch {
 		case alike && o.End <= w.End && !o.From.Before(w.From) && !o.To.After(w.To):
 			g.leftovers = append(g.leftovers, o)
 		case fits && o.Start == w.End && !o.From.Before(w.To) && period(o).Equal(period(*w)):
 			g.parts = append(g.parts, o)
 			w.End, w.To = o.End, o.To
-			w.LastWrite = o.LastWrite
+			w.LastWrite, w.Unknown = o.LastWrite, o.Unknown
 			w.Size += o.Size
 		default:
 			g = &mergeGroup{whole: o, parts: []Object{o}}

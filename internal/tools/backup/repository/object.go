@@ -60,6 +60,7 @@ type Object struct {
 
 	KeyID   string // of a base; see Config.KeyID
 	CatchUp bool   // of a segment
+	Unknown int64  // of a segment
 	Parent  string // of a fork
 	Next    string // of an end
 
@@ -88,6 +89,9 @@ func (o Object) Name() string {
 		detail = "late"
 	case o.Kind == KindSegment:
 		detail = "live"
+	}
+	if o.Unknown > 0 {
+		detail += fmt.Sprint("-", o.Unknown)
 	}
 	return fmt.Sprintf("%s/%s/%s_%s_%d_%d_%d_%d_%d_%s_%s", formatDir, o.Kind, o.Shard, o.ID, o.Start, o.End,
 		o.From.UnixNano(), o.To.UnixNano(), o.LastWrite, o.Writer, detail)
@@ -121,7 +125,9 @@ func ParseName(name string) (Object, bool) {
 	case KindFork:
 		o.Parent = fields[8]
 	case KindSegment:
-		o.CatchUp = fields[8] == "late"
+		pace, unknown, _ := strings.Cut(fields[8], "-")
+		o.CatchUp = pace == "late"
+		o.Unknown, _ = strconv.ParseInt(unknown, 10, 64) // 0 if there is none
 	}
 	ordered := 0 <= o.Start && o.Start <= o.End && o.LastWrite <= o.End && !o.To.Before(o.From)
 	return o, ordered && (o.Kind != KindBase || o.Start == o.End) && o.Name() == name
@@ -146,6 +152,7 @@ type Segment struct {
 	From, To   time.Time // the stream had arrived up to Start at From, and up to End at To
 	CatchUp    bool      // the source may have executed these commands long before they arrived
 	Unchanged  int64     // how many bytes of the stream before End are known to change no data, such as pings
+	Unknown    int64     // an offset after the last command that the writer does not know; 0 if there is none
 	Tail       Tail      // of the stream before End
 	Claims     []Claim   // in a cluster: those during the segment, the last before it and the first after it
 	Marks      []Mark    // ascending; their spacing is the precision of a restore to a time

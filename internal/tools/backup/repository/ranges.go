@@ -147,3 +147,32 @@ func (c *Catalog) Gaps() []Gap {
 	}
 	return gaps
 }
+
+// Unreplayable returns the periods of a range in which a restore meets a command that the writer did not know. Each
+// lasts from the start of the segment with that command until a base has its effect.
+func (c *Catalog) Unreplayable(r Range) (periods []Period) {
+	pieces := c.pieces(Position{r.ID, r.End})
+	bases := slices.DeleteFunc(slices.Clone(pieces), func(p piece) bool { return p.Kind != KindBase })
+	for _, p := range pieces {
+		if p.Unknown == 0 {
+			continue
+		}
+		period := r.Period
+		if p.From.After(r.From) {
+			period.From = p.From
+		}
+		for _, base := range bases {
+			if base.Start >= min(p.Unknown, p.end) && base.To.Before(period.To) {
+				period.To = base.To
+			}
+		}
+		switch n := len(periods); {
+		case !period.To.After(period.From):
+		case n == 0 || period.From.After(periods[n-1].To) || period.From.Before(periods[n-1].From):
+			periods = append(periods, period)
+		case period.To.After(periods[n-1].To):
+			periods[n-1].To = period.To
+		}
+	}
+	return periods
+}

@@ -66,7 +66,7 @@ func (w *Writer) PutBase(ctx context.Context, b Base, rdb io.Reader) (Object, er
 // PutSegment stores a segment. Data must yield exactly s.End-s.Start bytes, and may be nil if that is zero.
 func (w *Writer) PutSegment(ctx context.Context, s Segment, data io.Reader) (Object, error) {
 	o := Object{Kind: KindSegment, Shard: s.Shard, ID: s.ID, Start: s.Start, End: s.End, From: s.From, To: s.To}
-	o.CatchUp = s.CatchUp
+	o.CatchUp, o.Unknown = s.CatchUp, s.Unknown
 	o.LastWrite = s.End - s.Unchanged
 	if o.To.UnixNano() < o.From.UnixNano() { // the clock was set back
 		o.To = o.From
