@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,7 +17,8 @@ import (
 
 const pruneHelp = `
 Merges small segments, and deletes what the retention does not ask for. "redis-backup run" does this itself, unless its
-credentials do not allow deleting.`
+credentials do not allow deleting. Whoever can write to the repository can change the retention that it remembers, so
+give all three options. With none of them, the remembered retention applies.`
 
 const retireHelp = `
 Records that a timeline does not hold the latest state, for example because the server has lost it and you accept that.
@@ -29,10 +31,15 @@ func (in *invocation) pruneCommand() *cobra.Command {
 	c := &cobra.Command{Use: "prune [options] REPOSITORY", Short: "Merge and prune now", Long: pruneHelp}
 	in.changes.retentionFlags(c.Flags())
 	return in.onRepository(c, func(ctx context.Context, repo *repository.Repository) error {
+		// An intruder could have chosen the value of an option that is left out.
+		given := []bool{c.Flags().Changed("retain"), c.Flags().Changed("keep-daily"), c.Flags().Changed("keep-monthly")}
+		if slices.Contains(given, true) && slices.Contains(given, false) {
+			return cmdline.Usage(errors.New("expected all of --retain, --keep-daily and --keep-monthly, or none"))
+		}
 		if _, err := in.changes.store(ctx, repo, in.log); err != nil {
 			return err
 		}
-		pruned, err := archive.Tidy(ctx, repo, time.Hour)
+		pruned, err := archive.Tidy(ctx, repo, time.Hour, in.changes.apply)
 		if err != nil {
 			return err
 		}

@@ -114,7 +114,7 @@ func (a *Archiver) tidy(ctx context.Context) error {
 			return nil
 		}
 	}
-	pruned, err := Tidy(ctx, a.repo, a.MergeInterval)
+	pruned, err := Tidy(ctx, a.repo, a.MergeInterval, nil)
 	if pruned > 0 {
 		a.Log.Info("pruned the repository", "objects", pruned)
 	}
@@ -122,9 +122,12 @@ func (a *Archiver) tidy(ctx context.Context) error {
 	return err
 }
 
-// Tidy merges the segments of each past interval and prunes. It returns the number of pruned objects.
-func Tidy(ctx context.Context, repo *repository.Repository, interval time.Duration) (int, error) {
+// Tidy merges the segments of each past interval and prunes. It returns the number of pruned objects. It passes
+// override to Repository.Prune.
+func Tidy(
+	ctx context.Context, repo *repository.Repository, interval time.Duration, override func(*repository.Config),
+) (int, error) {
 	_, mergeErr := repo.MergeSpans(ctx, time.Now(), interval, min(60*interval, time.Hour))
-	pruned, err := repo.Prune(ctx, time.Now())
+	pruned, err := repo.Prune(ctx, time.Now(), override)
 	return len(pruned), errors.Join(mergeErr, err)
 }

@@ -198,6 +198,9 @@ func (c *Catalog) PutConfig(ctx context.Context, config Config) (changed bool, e
 	}
 	text := config.encode()
 	name := fmt.Sprintf("%s/config/%010d-%s", formatDir, version+1, digest(text))
+	if !configPattern.MatchString(name) { // no listing would show it
+		return false, fmt.Errorf("no configuration can follow %s, which is probably forged", c.configName)
+	}
 	if err := c.repo.store.Put(ctx, name, bytes.NewReader(text)); err != nil {
 		return false, fmt.Errorf("store the configuration: %w", err)
 	}

@@ -235,7 +235,7 @@ func (f *fixture) retain(retention Retention) {
 func (f *fixture) prune(second, retention int) []Object {
 	f.Helper()
 	f.retain(Retention{Period: time.Duration(retention) * time.Second})
-	deleted, err := f.repo().Prune(f.Context(), at(second))
+	deleted, err := f.repo().Prune(f.Context(), at(second), nil)
 	f.must(err)
 	return deleted
 }

@@ -15,21 +15,24 @@ const maxPause = 2 * time.Hour
 
 // Prune deletes the objects that the repository's retention does not ask for, and returns them. It needs no key.
 // docs/backup-format.md has the rules. If a base that would replace older ones is damaged, Prune keeps those, and
-// returns an error once.
-func (r *Repository) Prune(ctx context.Context, now time.Time) ([]Object, error) {
+// returns an error once. override, unless it is nil, changes the stored configuration for this call.
+func (r *Repository) Prune(ctx context.Context, now time.Time, override func(*Config)) ([]Object, error) {
 	r.forgetMissing()
 	c, err := r.Catalog(ctx)
 	if err != nil {
 		return nil, err
 	}
 	config, err := c.Config(ctx)
+	if override != nil {
+		override(&config)
+	}
 	if err != nil || config.Retention.Period <= 0 {
 		return nil, err
 	}
 	var damage error
 	expired, anchors := c.expired(now, config.Retention)
 	for len(expired) > 0 {
-		err := r.checkAnchors(ctx, anchors)
+		err := r.checkAnchors(ctx, anchors, expired)
 		if err == nil {
 			break
 		}
@@ -56,9 +59,22 @@ func (r *Repository) Prune(ctx context.Context, now time.Time) ([]Object, error)
 	return deleted, errors.Join(damage, err)
 }
 
-func (r *Repository) checkAnchors(ctx context.Context, bases []Object) error {
-	for _, o := range bases {
-		if err := r.CheckOnce(ctx, o); err != nil {
+// checkAnchors reads the bases that replace the expired objects. An earlier check does not count, because a base can
+// rot in between. Objects expire only when an anchor or a retained state changes, so this is rare.
+func (r *Repository) checkAnchors(ctx context.Context, anchors []Object, expired map[Object]bool) error {
+	shrinks := map[string]bool{}
+	for o := range expired {
+		shrinks[o.Shard] = true
+	}
+	needsAll := false // the keys of a shard that has left are in the others
+	for shard := range shrinks {
+		needsAll = needsAll || !slices.ContainsFunc(anchors, func(o Object) bool { return o.Shard == shard })
+	}
+	for _, o := range anchors {
+		if !shrinks[o.Shard] && !needsAll {
+			continue
+		}
+		if err := r.checkFrames(ctx, o); err != nil {
 			return err
 		}
 	}

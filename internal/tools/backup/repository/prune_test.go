@@ -48,9 +48,44 @@ func TestPruneChecksTheBase(t *testing.T) {
 	f := newFixture(t)
 	f.damage(f.writer().history("a", 0, 100)[7])
 	f.retain(Retention{Period: 25 * time.Second})
-	if _, err := f.repo().Prune(t.Context(), at(100)); !errors.Is(err, ErrDamaged) {
+	if _, err := f.repo().Prune(t.Context(), at(100), nil); !errors.Is(err, ErrDamaged) {
 		t.Errorf("Prune: %v", err)
 	}
+	f.want(Target{Time: at(75)}, after("a", 75))
+}
+
+// The same process has found the base intact before.
+func TestPruneChecksTheBaseAgain(t *testing.T) {
+	f := newFixture(t)
+	base, r := f.writer().history("a", 0, 100)[7], f.repo()
+	base.Size = int64(len(f.objects[base.Name()]))
+	f.must(r.CheckOnce(t.Context(), base))
+	f.damage(base)
+	f.retain(Retention{Period: 25 * time.Second})
+	if _, err := r.Prune(t.Context(), at(100), nil); !errors.Is(err, ErrDamaged) {
+		t.Errorf("Prune: %v", err)
+	}
+	f.want(Target{Time: at(75)}, after("a", 75))
+}
+
+// Damage shows which bases are read: none that replaces nothing.
+func TestPruneReadsOnlyTheBasesThatItReliesOn(t *testing.T) {
+	f := newFixture(t)
+	w := f.writer()
+	anchor := w.history("a", 0, 100)[7]
+	w.shard = "other"
+	f.damage(w.history("b", 70, 100)[0])
+	f.prune(100, 25)
+	f.damage(anchor)
+	f.prune(101, 25)
+}
+
+func TestPruneWithOverride(t *testing.T) {
+	f := newFixture(t)
+	f.writer().history("a", 0, 100)
+	f.retain(Retention{Period: time.Second})
+	_, err := f.repo().Prune(t.Context(), at(100), func(c *Config) { c.Retention.Period = 25 * time.Second })
+	f.must(err)
 	f.want(Target{Time: at(75)}, after("a", 75))
 }
 
@@ -80,7 +115,7 @@ func TestPruneNeedsTheConfiguration(t *testing.T) {
 	f.retain(Retention{Period: 900 * time.Second})
 	name := f.catalog().configName
 	f.objects[name] = bytes.Replace(f.objects[name], []byte("900"), []byte("1"), 1)
-	if deleted, err := f.repo().Prune(t.Context(), at(100)); len(deleted) > 0 || !errors.Is(err, ErrNoConfig) {
+	if deleted, err := f.repo().Prune(t.Context(), at(100), nil); len(deleted) > 0 || !errors.Is(err, ErrNoConfig) {
 		t.Errorf("with a damaged configuration: %v, %v", deleted, err)
 	}
 }
@@ -100,7 +135,7 @@ func TestDailyAndMonthlyStates(t *testing.T) {
 		}
 		if n%day == 5 {
 			w.base(id, n, n*step)
-			_, err := f.repo().Prune(t.Context(), at(n*step+1))
+			_, err := f.repo().Prune(t.Context(), at(n*step+1), nil)
 			f.must(err)
 		}
 		w.log(id, n, n+1, n*step)
@@ -126,7 +161,7 @@ func TestDailyStateOfCluster(t *testing.T) {
 		w.shard = shard
 		w.history(shard, start, 200)
 	}
-	_, err := f.repo().Prune(t.Context(), at(200))
+	_, err := f.repo().Prune(t.Context(), at(200), nil)
 	f.must(err)
 	f.want(Target{Position: after("a", 55)}, after("a", 55))
 	f.want(Target{Position: after("b", 55)}, after("b", 55))
@@ -233,7 +268,7 @@ func (s *simulation) maintain() {
 	defer func() { s.beforeChange = nil }()
 	r := s.repo()
 	_, mergeErr := r.MergeSpans(s.Context(), at(s.now()), 10*time.Second, 30*time.Second)
-	_, pruneErr := r.Prune(s.Context(), at(s.now()))
+	_, pruneErr := r.Prune(s.Context(), at(s.now()), nil)
 	for _, err := range []error{mergeErr, pruneErr} {
 		if !errors.Is(err, errCrash) {
 			s.must(err)
@@ -332,4 +367,31 @@ func TestMergeStopsAtHoleAndDamage(t *testing.T) {
 		t.Errorf("%d objects remain; want the base, two merged segments and the damaged one", len(f.objects))
 	}
 	f.want(Target{Time: at(2)}, after("a", 2))
+}
+
+// The period lasts until the base after the last unknown command, and merging does not change it.
+func TestUnreplayablePeriod(t *testing.T) {
+	f := newFixture(t)
+	w := f.writer()
+	w.base("a", 0, 0)
+	for n := range 9 {
+		s := Segment{Shard: Single, ID: "a", Start: after("a", n).Offset, End: after("a", n+1).Offset}
+		s.From, s.To = at(n), at(n+1)
+		if n == 3 || n == 4 {
+			s.Unknown = s.End
+		}
+		_, err := w.w.PutSegment(t.Context(), s, bytes.NewReader(w.stream("a", n+1)[s.Start:]))
+		f.must(err)
+	}
+	w.base("a", 4, 4)
+	w.base("a", 7, 7)
+	for range 2 {
+		c := f.catalog()
+		if got, want := c.Unreplayable(c.Ranges()[0]), []Period{{at(3), at(7)}}; !slices.Equal(got, want) {
+			t.Errorf("got %v, want %v", got, want)
+		}
+		_, err := f.repo().MergeSpans(t.Context(), at(100), time.Minute, time.Hour)
+		f.must(err)
+	}
+	f.want(Target{Time: at(6)}, after("a", 6))
 }
