@@ -24,7 +24,8 @@ import (
 
 const configureHelp = `
 Shows the source, the retention and the recipients that a repository remembers. The options change them, and a running
-backup adopts the change within ten minutes.`
+backup adopts the change within ten minutes. A removed recipient can read what is written until then, unless
+you stop the backup first.`
 
 // changes holds the options that change a repository's configuration. What no option names stays as it is.
 type changes struct {

@@ -2,11 +2,11 @@ package archive
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"time"
 
 	"vermilion/internal/persist/rdb"
@@ -122,6 +122,9 @@ func isOutgrown(base repository.Object, catalog *repository.Catalog) bool {
 // noteCatalog records what a listing that began at the time listed says about the shard. It reports whether the newest
 // state cannot be restored.
 func (s *shard) noteCatalog(listed time.Time, c *repository.Catalog, base repository.Object, isIncomplete bool) bool {
+	hasStoredUnknown := slices.ContainsFunc(c.Needs(s.storedPosition()), func(o repository.Object) bool {
+		return o.Unknown > base.End // also from an earlier run
+	})
 	s.stateMu.Lock()
 	defer s.stateMu.Unlock()
 	if s.baseEnded.After(listed) {
@@ -131,7 +134,7 @@ func (s *shard) noteCatalog(listed time.Time, c *repository.Catalog, base reposi
 		s.log.Warn("the repository lacks objects that the newest state needs; a new base will follow")
 	}
 	precedesUnknown := base.End < s.unknown.Offset && c.LeadsTo(repository.Position{ID: base.ID}, s.unknown)
-	s.isBroken, s.baseTime = isIncomplete || precedesUnknown, base.To
+	s.isBroken, s.baseTime = isIncomplete || precedesUnknown || hasStoredUnknown, base.To
 	return s.isBroken
 }
 
@@ -161,7 +164,10 @@ func (s *shard) takeBases(ctx context.Context) {
 }
 
 func (s *shard) takeExtraBase(ctx context.Context) error {
-	if err := cmp.Or(s.checkStore(ctx), s.join(ctx)); err != nil {
+	if err := s.checkStore(ctx); err != nil {
+		return err
+	}
+	if _, err := s.list(ctx); err != nil { // a base has all the data, so it must not go to a removed recipient
 		return err
 	}
 	l, err := s.dial(ctx, tip{})

@@ -71,6 +71,13 @@ func (a *Archiver) resume() bool {
 	return reflect.DeepEqual(wanted, saved) && a.use(saved) == nil
 }
 
+// hasOtherRecipients reports whether the configuration in catalog is known to change the recipients of the run.
+func (a *Archiver) hasOtherRecipients(ctx context.Context, catalog *repository.Catalog) bool {
+	config, err := catalog.Config(ctx)
+	a.Configure(&config)
+	return err == nil && config.KeyID() != a.config.Load().KeyID()
+}
+
 // join makes sure that the repository has admitted the source and has the options of this run. Nothing is uploaded
 // before it has succeeded. A refusal ends the run.
 func (a *Archiver) join(ctx context.Context) error {
@@ -176,7 +183,9 @@ func (a *Archiver) use(config repository.Config) error {
 	if err := errors.Join(a.bases.Configure(config), a.spool.Configure(config)); err != nil {
 		return err
 	}
-	a.config.Store(&config)
+	if previous := a.config.Swap(&config); previous != nil && previous.KeyID() != config.KeyID() {
+		a.Log.Info("adopted the new recipients", "recipients", len(config.Recipients))
+	}
 	return nil
 }
 

@@ -249,6 +249,11 @@ func (s *shard) dialToResume(ctx context.Context) (*link, error) {
 		listing, cancel := context.WithTimeout(ctx, askTimeout)
 		defer cancel()
 		if catalog, err := s.repo.Catalog(listing); err == nil {
+			if s.hasOtherRecipients(listing, catalog) { // what the link catches up with must not go to the old ones
+				if catalog, err = s.list(ctx); err != nil {
+					return nil, err
+				}
+			}
 			return s.dialAfter(ctx, catalog)
 		}
 	}
