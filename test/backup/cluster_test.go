@@ -86,8 +86,9 @@ func TestCluster(t *testing.T) {
 	stopWriting := c.write()
 	defer stopWriting()
 	c.pause()
-	restart := func() {
+	restart := func() { // a slot moves meanwhile, which only the logs show
 		p.kill()
+		[]func(){c.migrateAtomically, c.migrateByKeyAtOnce}[c.rng.IntN(2)]()
 		p.start()
 	}
 	events := []func(){c.migrateAtomically, c.failOver, c.migrateByKey, restart}
@@ -232,7 +233,11 @@ func (c *cluster) migrateAtomically() {
 }
 
 // migrateByKey has a pause while the keys of the slot are divided between the shards.
-func (c *cluster) migrateByKey() {
+func (c *cluster) migrateByKey() { c.migrateKeys(c.pause) }
+
+func (c *cluster) migrateByKeyAtOnce() { c.migrateKeys(func() {}) }
+
+func (c *cluster) migrateKeys(whileDivided func()) {
 	t := c.t
 	c.migrate(func(account int, slot string, from, to int) {
 		source, target := c.masters[from].Client(t), c.masters[to].Client(t)
@@ -242,7 +247,7 @@ func (c *cluster) migrateByKey() {
 		for _, name := range []string{"a", "b", "deleted"} {
 			source.Must(t, "MIGRATE", host, port, tagOf(account)+name, "0", "60000")
 			if name == "b" {
-				c.pause()
+				whileDivided()
 			}
 		}
 		target.Must(t, "CLUSTER", "SETSLOT", slot, "NODE", c.id(to))
