@@ -73,8 +73,8 @@ type Ctx struct {
 	// being resumed after such a wait.
 	Resumed Task
 	Tracked bool // the client of the resumed command caches replies (CLIENT TRACKING)
-	// WaitingClient is the connection of a command that is resumed with Suspension.ChecksHangup, and otherwise nil.
-	WaitingClient interface{ HungUp() bool }
+	// WaitingClient is the client of a command that is resumed with Suspension.ChecksHangup, and otherwise nil.
+	WaitingClient interface{ MayHaveHungUp() bool }
 
 	// If the executor sets ZeroCopy, Bulk does not copy a large string into the reply. Instead, it leaves a gap in the
 	// reply and pins the string's memory, which keeps the bytes unchanged. Pinned has one buffer for each gap. The

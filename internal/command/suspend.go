@@ -104,8 +104,8 @@ func (c *Ctx) suspend(s Suspension) bool {
 	return true
 }
 
-// clientHungUp reports whether the client of a resumed command has disconnected; see Suspension.ChecksHangup.
-func (c *Ctx) clientHungUp() bool { return c.WaitingClient != nil && c.WaitingClient.HungUp() }
+// clientHungUp reports whether the client of a resumed command may have disconnected; see Suspension.ChecksHangup.
+func (c *Ctx) clientHungUp() bool { return c.WaitingClient != nil && c.WaitingClient.MayHaveHungUp() }
 
 // MayBlock reports whether the client can be blocked. A command cannot block if it runs in a transaction or a script,
 // or if it comes from a master or the AOF.

@@ -170,12 +170,53 @@ func TestDeadFollowerSwallowsNoJobs(t *testing.T) {
 	_, leader, follower := startSteady(t, grouptest.Options{})
 	admin := leader.Client(t)
 	send(t, dial(t, follower.ProxyAddr), "BRPOP jobs 0")
-	oracle.Eventually(t, "a blocked client", func() bool { return admin.Info(t, "blocked_clients") == "1" })
+	awaitBlocked(t, admin, 1)
 	follower.Pause(t)
 	defer follower.Resume(t)
-	oracle.Eventually(t, "no blocked client", func() bool { return admin.Info(t, "blocked_clients") == "0" })
+	awaitBlocked(t, admin, 0)
 	admin.Must(t, "LPUSH", "jobs", "a")
 	want(t, admin, "LLEN jobs", "1")
+}
+
+func awaitBlocked(t *testing.T, admin *oracle.Client, n int) {
+	t.Helper()
+	oracle.Eventually(t, fmt.Sprint(n, " blocked clients"), func() bool {
+		return admin.Info(t, "blocked_clients") == strconv.Itoa(n)
+	})
+}
+
+// The first worker of each queue hangs up while the leader cannot hear of it. The job must go to the second.
+func TestUnreportedHangupSwallowsNoJobs(t *testing.T) {
+	t.Parallel()
+	g, leader, follower := startSteady(t, grouptest.Options{Relayed: true})
+	admin := leader.Client(t)
+	admin.Must(t, "XGROUP", "CREATE", "stream", "g", "$", "MKSTREAM")
+	for _, stall := range []struct{ begin, end func() }{
+		{func() { g.Block(follower, leader) }, g.Heal},
+		{func() { follower.Pause(t) }, func() { follower.Resume(t) }},
+	} {
+		var workers []*oracle.Client
+		for _, line := range []string{"BRPOP list 0", "XREADGROUP GROUP g c BLOCK 0 STREAMS stream >"} {
+			for range 2 {
+				c := dial(t, follower.ProxyAddr)
+				send(t, c, line)
+				workers = append(workers, c)
+				awaitBlocked(t, admin, len(workers))
+			}
+		}
+		stall.begin()
+		workers[0].Conn.Close()
+		workers[2].Conn.Close()
+		time.Sleep(300 * time.Millisecond) // a very recent hangup may be missed
+		send(t, admin, "LPUSH list job")
+		send(t, admin, "XADD stream * job 1")
+		wantNext(t, admin, "1")
+		wantNext(t, admin, "-")
+		stall.end()
+		wantNext(t, workers[1], "job")
+		wantNext(t, workers[3], "job")
+		awaitBlocked(t, admin, 0)
+	}
 }
 
 func TestClientsShareOneLink(t *testing.T) {

@@ -162,6 +162,16 @@ func (c *Conn) MayRun() bool {
 	return true
 }
 
+// IsCurrent reports whether HungUp would know of any hangup by now, unless it is very recent. Only a Relayed connection
+// can lag behind. Any goroutine may call it.
+func (c *Conn) IsCurrent() bool {
+	s, isStream := c.link.(*stream)
+	return !isStream || s.relayed == nil || s.relayed.IsCurrent()
+}
+
+// WhenCurrent calls Relayed.WhenCurrent. IsCurrent must have returned false. Any goroutine may call it.
+func (c *Conn) WhenCurrent(f func()) { c.link.(*stream).relayed.WhenCurrent(f) }
+
 // confirmClient reports whether a relayed client was connected a moment ago. If that is unknown, it pauses the
 // connection until it is known.
 func (s *stream) confirmClient() bool {

@@ -50,7 +50,8 @@ type Blocked struct {
 	bytes      int64 // the memory of the copied command and of its places in the keys' queues
 	QueryBytes int64 // the memory of a query that runs in the background; see Session.queryMemory
 
-	checksHangup bool // see command.Suspension.ChecksHangup
+	checksHangup bool         // see command.Suspension.ChecksHangup
+	confirmation confirmation // guarded by the locks of the keys
 
 	// Done is set when the wait has ended. It is atomic because INFO reads it without the locks of the keys.
 	Done      atomic.Bool
@@ -131,15 +132,15 @@ func (b *Blocked) reserve(c *command.Ctx) {
 	b.bytes += int64(cap(b.text)) + int64(cap(b.args))*int64(unsafe.Sizeof(b.text))
 }
 
-// serveWaiter is the Waiter.Serve function of a blocked command. It skips a client that has disconnected, even if the
-// client's loop has not noticed yet. Otherwise a command such as BLPOP would pop an element that is then lost.
+// serveWaiter is the Waiter.Serve function of a blocked command. It skips a client that may have disconnected.
+// Otherwise a command such as BLPOP would pop an element that is then lost.
 func serveWaiter(waiter *keyspace.Waiter, w *keyspace.Worker, _ keyspace.Key) bool {
 	b := waiter.Owner.(*Blocked)
 	l := b.Session.Loop.Engine.LoopOf(w)
 	if !b.checksHangup {
-		return !b.Session.Conn.HungUp() && l.serve(b)
+		return !b.MayHaveHungUp() && l.serve(b)
 	}
-	l.serving.WaitingClient = b.Session.Conn
+	l.serving.WaitingClient = b
 	served := l.serve(b)
 	l.serving.WaitingClient = nil
 	return served

@@ -80,6 +80,9 @@ func (l *Loop) setTimer() {
 	}
 }
 
+// recheckMs is how soon a blocked command is tried again if it was due to run, but was not allowed to.
+const recheckMs = 10
+
 // retryBlocked runs a blocked command again at the retry time that it has requested (command.Suspension.RetryAt),
 // although its keys have not changed. It must be called on the session's loop, inside the gate and without stripe
 // locks.
@@ -90,9 +93,8 @@ func (l *Loop) retryBlocked(b *Blocked) {
 	if b.Done.Load() { // another loop has served the command, and its reply is in this loop's mailbox
 		return
 	}
-	if l.Engine.writesPaused(b.Keys[0]) {
-		const recheck = 10 // ms
-		b.retryAt = w.Now + recheck
+	if l.Engine.writesPaused(b.Keys[0]) || b.MayHaveHungUp() {
+		b.retryAt = w.Now + recheckMs
 		l.addTimeout(b)
 		return
 	}

@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	// idlePingInterval is the longest time between a pong and the next ping.
-	idlePingInterval = 100 * time.Millisecond
+	// idlePingInterval is the longest time between a pong and the next ping. It keeps a healthy link current, so
+	// that its blocked clients are not passed over in favor of others.
+	idlePingInterval = maxLag * 2 / 3
 	// maxLag is the lag up to which input runs without waiting for a ping. No client can have sent a command and given
 	// up within it.
 	maxLag = netpoll.ShortestTimeout * 3 / 4

@@ -111,13 +111,18 @@ func (r requestWriter) Write(p []byte) (written int, err error) {
 	}
 }
 
-// checkClient tells the leader if the client has hung up.
+// checkClient is like checkHangup, for a client that may be waiting for the relay.
 func (r *relay) checkClient() {
 	now := time.Since(r.link.began)
 	r.checkedAt.Store(int64(now))
 	if r.link.hasStalled(now) {
 		r.noteStall()
 	}
+	r.checkHangup()
+}
+
+// checkHangup tells the leader if the client has hung up.
+func (r *relay) checkHangup() {
 	if netpoll.HasHungUp(r.client) {
 		r.reportHangup()
 	}

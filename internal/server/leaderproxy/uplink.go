@@ -60,12 +60,15 @@ func (u *uplink) hasStalled(now time.Duration) bool {
 	return max(u.delay(now), u.lastGap.Load().Recent(now)) >= netpoll.LongStall
 }
 
-func (u *uplink) notePing() {
+// notePing returns by how much the ping was overdue.
+func (u *uplink) notePing() (delay time.Duration) {
 	now := time.Since(u.began)
-	if delay := u.delay(now); delay >= netpoll.LongStall {
+	delay = u.delay(now)
+	if delay >= netpoll.LongStall {
 		u.lastGap.Store(&netpoll.Stall{Length: delay, End: now})
 	}
 	u.pingDue.Store(int64(now + idlePingInterval))
+	return delay
 }
 
 // answerPings returns when the link has ended.
@@ -75,7 +78,12 @@ func (u *uplink) answerPings() {
 		if _, err := io.ReadFull(u.control, message); err != nil {
 			return
 		}
-		u.notePing()
+		// After a stall of this process, the relay of a blocked client may not have run yet.
+		if u.notePing() >= netpoll.ShortestTimeout {
+			for _, r := range u.activeSince(0) {
+				r.checkHangup()
+			}
+		}
 		// After a stall of this process, a relay may forward input before it notices the hangup. The stall may also
 		// have come just before the previous pong.
 		for _, r := range u.activeSince(u.pings.Add(1) - 2) {
