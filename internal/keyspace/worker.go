@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"vermilion/internal/base/backpressure"
 	"vermilion/internal/base/invariants"
@@ -44,6 +45,10 @@ type Worker struct {
 	// worker's owner should then clear the field, call the function with a resume callback, and pause the writing
 	// client until the listener calls that callback.
 	Backpressure func(resume func())
+
+	// While TimesWaits is set, the time that the worker waits for a stripe or in CloseGate is added to Waited.
+	TimesWaits bool
+	Waited     time.Duration
 
 	micros    int64 // Now in microseconds
 	served    int   // number of keys in Ready that ServeReady has handled
@@ -167,9 +172,9 @@ func (w *Worker) CloseGate() {
 	if w.inside {
 		w.Leave()
 	}
-	w.s.gateMu.Lock()
+	w.acquire(&w.s.gateMu)
 	for _, other := range w.s.workers {
-		other.gate.Lock()
+		w.acquire(&other.gate)
 	}
 	w.inside, w.closed = true, true
 	w.Observed = EndOfLog
@@ -288,11 +293,26 @@ func (w *Worker) lockMutex(i int) {
 			}
 		}
 	}
-	w.s.stripes[i].mu.Lock()
+	if mu := &w.s.stripes[i].mu; w.TimesWaits { // acquire is too large to be inlined
+		w.acquire(mu)
+	} else {
+		mu.Lock()
+	}
 	w.held[i/64] |= 1 << (i % 64)
 	w.Stats.StripeLocks++
 	if invariants.Enabled {
 		w.s.stripes[i].holder = w
+	}
+}
+
+// acquire locks mu. It reads the clock only if it has to wait, and w.TimesWaits is set.
+func (w *Worker) acquire(mu *sync.Mutex) {
+	if !w.TimesWaits {
+		mu.Lock()
+	} else if !mu.TryLock() {
+		began := time.Now()
+		mu.Lock()
+		w.Waited += time.Since(began)
 	}
 }
 

@@ -108,6 +108,39 @@ func TestAbandonedCommandsDoNotRun(t *testing.T) {
 	check("for an election", clients)
 }
 
+// The old write waits for the lock of a list that another client sorts. Whenever the sort ends, the new write must win.
+func TestAbandonedWriteWaitsForALock(t *testing.T) {
+	t.Parallel()
+	_, leader, _ := startSteady(t, grouptest.Options{Args: []string{"--io-threads", "4"}})
+	write := func(c *oracle.Client, lines string) {
+		if err := c.Write([]byte(lines + "\n")); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, test := range []struct{ key, list, old string }{
+		// One of the two transactions locks the key only after its wait.
+		{"a", "b", "MULTI\nSET a old\nEXISTS b\nEXEC"},
+		{"b", "a", "MULTI\nSET b old\nEXISTS a\nEXEC"},
+		{"a", "b", "PERSIST b\nSET a old"},
+		{"a", "b", `EVAL "redis.call('EXISTS', 'b') redis.call('SET', 'a', 'old')" 0`},
+	} {
+		sorter, impatient, successor := dial(t, leader.Addr), dial(t, leader.Addr), dial(t, leader.Addr)
+		want(t, impatient, "PING", "PONG")
+		successor.Must(t, "DEL", test.key, test.list)
+		sorter.Must(t, "EVAL", "for i = 1, 1e5 do redis.call('RPUSH', KEYS[1], i * 7919 % 1e5) end", "1", test.list)
+		write(sorter, "MULTI\n"+strings.Repeat("SORT "+test.list+" ALPHA STORE sorted\n", 8)+"EXEC")
+		time.Sleep(30 * time.Millisecond)
+		write(impatient, test.old)
+		time.Sleep(150 * time.Millisecond)
+		impatient.Conn.(*net.TCPConn).CloseWrite()
+		successor.Must(t, "SET", test.key, "new")
+		awaitEnd(t, impatient)
+		if got := flatten(successor.Must(t, "GET", test.key)); got != "new" {
+			t.Errorf("%q has overwritten a later write with %q", test.old, got)
+		}
+	}
+}
+
 // A script sends its commands and closes its side without waiting.
 func TestScriptsMayCloseTheirSide(t *testing.T) {
 	t.Parallel()

@@ -162,6 +162,19 @@ func (c *Conn) MayRun() bool {
 	return true
 }
 
+// MayContinue reports whether Handler.Data may go on after MayRun, now that others have held it up for the given time.
+// If not, the client has given up, and the connection is closed after its replies.
+func (c *Conn) MayContinue(waited time.Duration) bool {
+	w, now := &c.client, c.loop.poll.uptime()
+	w.waited, w.updatedAt = waited, now
+	w.progressAt = now - waited // the client's own commands took the remaining time
+	c.checkClient()
+	if w.state == clientGaveUp {
+		c.CloseAfterReply()
+	}
+	return w.state != clientGaveUp
+}
+
 // IsCurrent reports whether HungUp would know of any hangup by now, unless it is very recent. Only a Relayed connection
 // can lag behind. Any goroutine may call it.
 func (c *Conn) IsCurrent() bool {

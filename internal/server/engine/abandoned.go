@@ -10,6 +10,28 @@ import (
 // A command that has waited must not run if its client has left meanwhile. For a client of another node's proxy port,
 // that is known only while the link to that node is current; see netpoll.Relayed.
 
+// longLockWait is the time that a session may wait for locks before its client is checked again.
+const longLockWait = 10 * time.Millisecond
+
+// HasWaitedLong reports whether the client of a Raft group may have given up while its session waited for locks.
+func (s *Session) HasWaitedLong() bool { return s.Loop.Worker.Waited >= longLockWait }
+
+// mayRunLocked reports whether a command that has just taken its locks may run. If not, the session has been postponed.
+func (s *Session) mayRunLocked() bool { return !s.HasWaitedLong() || s.recheckClient() }
+
+func (s *Session) recheckClient() bool {
+	w := s.Loop.Worker
+	waited, isCurrent := w.Waited, s.Conn.IsCurrent()
+	w.Waited = 0
+	switch {
+	case !s.Conn.MayContinue(waited):
+		s.postpone() // for good, because the connection is closing
+	case !isCurrent:
+		s.Conn.WhenCurrent(s.awaitWork())
+	}
+	return !s.postponed
+}
+
 // confirmation is the progress in finding out whether the relayed client of a blocked command is still connected.
 type confirmation uint8
 

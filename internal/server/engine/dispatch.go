@@ -316,8 +316,8 @@ func (l *Loop) callExclusive(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	}
 }
 
-// callOnKeys runs a command under the locks of c.Keys.
-func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) {
+// callOnKeys runs a command under the locks of c.Keys. It returns false if it has postponed the session instead.
+func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) (called bool) {
 	w := l.Worker
 	if row.Flags&cmdtable.Prepares != 0 {
 		c.Prepare()
@@ -326,6 +326,10 @@ func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) {
 		w.Lock(c.DB, c.Keys)
 	} else {
 		w.LockServing(c.DB, c.Keys)
+	}
+	if !s.mayRunLocked() {
+		w.Unlock()
+		return false
 	}
 	text := ""
 	if l.Engine.Slots != nil {
@@ -346,6 +350,7 @@ func (l *Loop) callOnKeys(s *Session, c *command.Ctx, row *cmdtable.Row) {
 		l.serveReady()
 	}
 	w.Unlock()
+	return true
 }
 
 // account updates the statistics after a command has run and released its locks. size is the request size in bytes, and
@@ -382,6 +387,9 @@ func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 		return ""
 	}
 	w.CloseGate()
+	if !s.mayRunLocked() {
+		return ""
+	}
 	if s.awaitsGroup(row) {
 		s.postponeForState()
 		return ""

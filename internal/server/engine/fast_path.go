@@ -31,6 +31,7 @@ func (s *Session) mayUseFastPath() bool {
 }
 
 // runFastPath runs a command on the fast path if it qualifies, and reports whether it did. mayUseFastPath must be true.
+// The result is also false if the session has been postponed.
 func (s *Session) runFastPath(c *command.Ctx, p *ParsedCommand) bool {
 	l := s.Loop
 	e := l.Engine
@@ -59,7 +60,9 @@ func (s *Session) runFastPath(c *command.Ctx, p *ParsedCommand) bool {
 	l.Clock.Begin(l, s, row, c.Args)
 	c.ZeroCopy = s.zeroCopy
 	if row.Flags&cmdtable.FollowsLinks == 0 {
-		l.callOnKeys(s, c, row)
+		if !l.callOnKeys(s, c, row) {
+			return false
+		}
 	} else if !l.tryWithLinks(s, c, row) {
 		return false
 	}
@@ -75,7 +78,7 @@ func (s *Session) runFastPath(c *command.Ctx, p *ParsedCommand) bool {
 // has changed nothing because it could not lock a linked key. The command must then take the slow path.
 func (l *Loop) tryWithLinks(s *Session, c *command.Ctx, row *cmdtable.Row) (done bool) {
 	c.MaySuspend |= command.ForGate
-	l.callOnKeys(s, c, row)
+	called := l.callOnKeys(s, c, row)
 	c.MaySuspend &^= command.ForGate
-	return c.Suspension.For != command.ForGate
+	return called && c.Suspension.For != command.ForGate
 }

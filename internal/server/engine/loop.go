@@ -370,6 +370,7 @@ func (l *Loop) begin(s *Session, in []byte) {
 	l.Ctx.Fieldsets = &s.Fieldsets
 	l.beginReplies(s, s.Conn.Unsent())
 	l.Running = s
+	l.Worker.TimesWaits = s.Conn.DropAbandoned && !s.isReplicationSource()
 	l.Worker.NoTouch, l.Worker.ImportSource = s.noTouch, s.importSource && l.Engine.Importing()
 	if s.Roles.Master != nil {
 		l.setFromMaster(true)
@@ -473,6 +474,8 @@ func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOu
 			if !l.shouldFlush() {
 				continue
 			}
+		} else if s.postponed {
+			return consumed, false
 		} else {
 			l.KeepGate = i+1 < len(l.batch) && l.batch[i+1].row != nil && runsScript(l.batch[i+1].row)
 			s.execute(&l.Ctx, p)
@@ -518,6 +521,7 @@ func (l *Loop) finish(s *Session, in []byte, consumed int) int {
 		consumed = len(in)
 	}
 	l.Running = nil
+	l.Worker.TimesWaits, l.Worker.Waited = false, 0
 	l.endReplies(s)
 	l.EnforceClientLimits()
 	return consumed

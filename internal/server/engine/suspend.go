@@ -78,11 +78,11 @@ func (l *Loop) callSuspendable(s *Session, c *command.Ctx, row *cmdtable.Row) (d
 		c.MaySuspend |= command.ForRerun
 	}
 	c.SoleLoop = l.Engine.Poll != nil && !l.Engine.Poll.Sharing()
-	l.callOnKeys(s, c, row)
+	called := l.callOnKeys(s, c, row)
 	c.MaySuspend &^= command.ForRerun
 	c.Resumed = nil
 	if c.Suspension.For&command.ForRerun == 0 {
-		return true
+		return called
 	}
 	request := c.Suspension
 	c.Suspension = command.Suspension{}

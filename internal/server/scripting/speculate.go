@@ -110,7 +110,7 @@ func (r *scriptRun) callSpeculatively(row *cmdtable.Row) bool {
 	r.setKeys(row)
 	forWrite := row.Flags&(cmdtable.Write|cmdtable.MayReplicate) != 0
 	for _, k := range c.Keys {
-		if !c.DB.Acquire(c.W, k, forWrite) {
+		if !c.DB.Acquire(c.W, k, forWrite) || r.s.HasWaitedLong() { // the engine checks the client before the next run
 			return false
 		}
 	}
