@@ -1,6 +1,8 @@
 package durable
 
 import (
+	"errors"
+	"io"
 	"strconv"
 	"strings"
 	"testing"
@@ -174,9 +176,20 @@ func TestSubscribersOfANodeThatStopsFollowing(t *testing.T) {
 			abandoned, served := listen(t, n), listen(t, followers[1])
 			sentinelClient := n.Client(t)
 			sentinelClient.Must(t, "SUBSCRIBE", "+switch-master")
+			reader := n.Client(t)
+			reader.Must(t, "READONLY")
+			if err := reader.Send("XREAD", "BLOCK", "0", "STREAMS", "stream", "$"); err != nil {
+				t.Fatal(err)
+			}
+			oracle.Eventually(t, "a blocked reader", func() bool {
+				return strings.Contains(replyOf(n, "INFO clients"), "blocked_clients:1")
+			})
 			stop(t, g, n)
 			for _, c := range abandoned {
 				awaitClosed(t, c)
+			}
+			if reply, err := reader.Read(); !errors.Is(err, io.EOF) {
+				t.Errorf("XREAD: got %s, %v; want the end of the connection", reply, err)
 			}
 			for _, c := range append(served, sentinelClient) {
 				c.Must(t, "PING")

@@ -158,10 +158,8 @@ func (g *Group) loadFile(
 	return db, nil
 }
 
-// waitsForChanges reports whether a client watches keys, is blocked on keys, or expects messages.
-func waitsForChanges(s *engine.Session) bool {
-	return s.WatchedKeys() != 0 || (s.Blocked != nil && len(s.Blocked.Keys) != 0) || expectsMessages(s)
-}
+// waitsForChanges reports whether a client watches keys, or expects output from the log.
+func waitsForChanges(s *engine.Session) bool { return s.WatchedKeys() != 0 || expectsOutput(s) }
 
 // retireDataset disconnects everything that depends on the old data. g.worker holds the gate exclusively.
 func (g *Group) retireDataset() {

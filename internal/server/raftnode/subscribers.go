@@ -19,10 +19,10 @@ import (
 // outlasts an election, in which they miss nothing.
 const silenceTimeouts = 5
 
-// expectsMessages reports whether a client relies on messages or invalidations that come from the log.
-func expectsMessages(s *engine.Session) bool {
+// expectsOutput reports whether a client relies on the log for messages, invalidations or the end of a blocked command.
+func expectsOutput(s *engine.Session) bool {
 	isListening := s.Roles.Subscriber != nil || s.Roles.Tracking != nil
-	return isListening && !usesAsSentinel(s)
+	return (isListening && !usesAsSentinel(s)) || (s.Blocked != nil && len(s.Blocked.Keys) != 0)
 }
 
 // usesAsSentinel reports whether a client is there for the events of the group, and not for its data.
@@ -60,7 +60,7 @@ func (g *Group) hasStoppedFollowing() bool {
 	return s.Defect != "" || s.Role == raftgroup.Removed || g.isOutOfTouch(silenceTimeouts*g.timeout)
 }
 
-// releaseSubscribers disconnects the clients that wait for messages in vain, until the node stops.
+// releaseSubscribers disconnects the clients that wait for output in vain, until the node stops.
 func (g *Group) releaseSubscribers() {
 	w := g.space.NewWorker()
 	tick := time.NewTicker(g.timeout / 2)
@@ -76,7 +76,7 @@ func (g *Group) releaseSubscribers() {
 		}
 		g.engine.CloseGateBetweenScripts(w, g.ctx)
 		if g.ctx.Err() == nil && g.hasStoppedFollowing() { // the wait may have been long
-			for _, s := range g.engine.ClientsWhere(expectsMessages) {
+			for _, s := range g.engine.ClientsWhere(expectsOutput) {
 				s.KillAsync(w, engine.ErrKilled)
 			}
 		}
