@@ -252,6 +252,31 @@ func TestUnreportedHangupSwallowsNoJobs(t *testing.T) {
 	}
 }
 
+// The FIN arrives only after the pipeline, which is larger than the socket's buffer.
+func TestHangupBehindAPipelineSwallowsNoJobs(t *testing.T) {
+	t.Parallel()
+	_, leader, follower := startSteady(t, grouptest.Options{})
+	admin := leader.Client(t)
+	large := strings.Repeat("0123456789", 200_000)
+	for _, address := range []string{leader.Addr, follower.ProxyAddr} {
+		gone, worker := dial(t, address), dial(t, address)
+		for i, c := range []*oracle.Client{gone, worker} {
+			send(t, c, "BLPOP jobs 0")
+			awaitBlocked(t, admin, i+1)
+			send(t, c, "ECHO "+large)
+		}
+		gone.Conn.Close()
+		awaitBlocked(t, admin, 1)
+		oracle.Eventually(t, "the input to count as memory", func() bool {
+			memory, err := strconv.Atoi(admin.Info(t, "mem_clients_normal"))
+			return err == nil && memory >= len(large)
+		})
+		admin.Must(t, "LPUSH", "jobs", "job")
+		wantNext(t, worker, "job")
+		wantNext(t, worker, large)
+	}
+}
+
 func TestClientsShareOneLink(t *testing.T) {
 	t.Parallel()
 	g, _, follower := startSteady(t, grouptest.Options{Relayed: true})
@@ -262,7 +287,7 @@ func TestClientsShareOneLink(t *testing.T) {
 		send(t, slow, "GET large")
 	}
 	send(t, blocked, "BLPOP empty 0")
-	go blocked.Send("ECHO", strings.Repeat("x", 1<<20))
+	go blocked.Send("ECHO", strings.Repeat("x", 20<<20))
 
 	g.RefuseNewConnections()
 	defer g.Heal()

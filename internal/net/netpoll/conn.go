@@ -41,6 +41,8 @@ type Conn struct {
 	want  int // total input length that the handler needs; set by Want for the next read
 	seen  int // see InputSeen
 
+	pausedLimit int // see PauseAndBuffer; 0 at all other times
+
 	releaseInput func() // releases the input buffer if the handler supplied it; see UseReceiveBuffer
 
 	// The output of this turn is a linked list of byte ranges in the loop's shared buffers. backlog holds the unsent
@@ -73,6 +75,8 @@ type link interface {
 	// inFlight returns the number of output bytes that the transport has taken from Conn.backlog, but that the kernel
 	// has not accepted yet.
 	inFlight() int
+	// readAheadLen implements Conn.ReadAheadLen.
+	readAheadLen() int
 	// release closes the socket.
 	release()
 	// netConn returns the underlying net.Conn, or nil.
@@ -183,6 +187,16 @@ func (c *Conn) PauseRead() {
 	}
 }
 
+// PauseAndBuffer is like PauseRead, but the connection goes on reading until it has buffered about limit bytes. It is
+// for a pause that may have no end, because the peer's FIN cannot overtake input for which the socket has no room.
+func (c *Conn) PauseAndBuffer(limit int) {
+	c.pausedLimit = limit
+	c.PauseRead()
+}
+
+// ReadAheadLen returns the number of buffered input bytes that InputCap does not cover.
+func (c *Conn) ReadAheadLen() int { return c.link.readAheadLen() }
+
 // ResumeRead ends PauseRead. Unconsumed input is passed to Data in the next turn, even if no more has arrived.
 func (c *Conn) ResumeRead() {
 	if c.closed || c.finishing {
@@ -195,6 +209,7 @@ func (c *Conn) ResumeRead() {
 	}
 	if c.paused {
 		c.paused, c.ignoreHangup = false, false
+		c.pausedLimit = 0
 		c.link.updateReading()
 	}
 }

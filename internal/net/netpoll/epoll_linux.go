@@ -165,7 +165,7 @@ type fdConn struct {
 	lowWater int32 // the socket's SO_RCVLOWAT, or 0 for the default; see setLowWater
 
 	cipher    *tlsTransport // nil without TLS
-	readAhead *ReadAhead    // input that was read before the loop took over the socket; delivered first; may be nil
+	readAhead *ReadAhead    // input that was read during a pause, or before Adopt; delivered first; may be nil
 }
 
 func newFdConn(l *Loop, fd int, info Info) *Conn {
@@ -284,7 +284,36 @@ func (f *fdConn) handleEvents(ev uint32) {
 		f.Close(f.socketError())
 	case f.unhandled&unix.EPOLLRDHUP != 0 && !f.finishing:
 		f.hangUp()
+	case f.pausedLimit != 0 && !f.finishing:
+		f.readPaused()
 	}
+}
+
+// readPaused reads from the socket once for Conn.PauseAndBuffer. It leaves EPOLLIN unhandled, so that read delivers the
+// input after the pause.
+func (f *fdConn) readPaused() {
+	if f.readAheadLen() >= f.pausedLimit {
+		return
+	}
+	buf := f.loop.shared
+	n, _ := f.readSocket(buf) // epoll reports a hangup or an error too
+	f.loop.count.Reads++
+	if n == 0 {
+		return
+	}
+	f.loop.count.BytesIn += uint64(n)
+	if f.readAhead == nil {
+		f.readAhead = &ReadAhead{}
+	}
+	f.readAhead.Append(buf[:n])
+	f.requeue()
+}
+
+func (f *fdConn) readAheadLen() int {
+	if f.readAhead == nil {
+		return 0
+	}
+	return int(f.readAhead.Len())
 }
 
 // hangUp closes the connection after EOF. If there are replies from this turn, it defers the close until the next turn,

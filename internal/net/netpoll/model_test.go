@@ -18,6 +18,8 @@ type fakeLink struct {
 func (f *fakeLink) start() error { return nil }
 func (f *fakeLink) hungUp() bool { return false }
 
+func (f *fakeLink) readAheadLen() int { return 0 }
+
 func (f *fakeLink) hangup() (Hangup, bool) { return Hangup{}, false }
 
 func (f *fakeLink) updateReading()    {}

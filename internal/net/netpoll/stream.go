@@ -79,6 +79,8 @@ func (s *stream) start() error {
 func (s *stream) netConn() net.Conn { return s.nc }
 func (s *stream) inFlight() int     { return int(s.unsent.Load()) }
 
+func (s *stream) readAheadLen() int { return 0 }
+
 func (s *stream) descriptor() int {
 	fd := -1
 	if sc, ok := s.nc.(syscall.Conn); ok {
@@ -225,12 +227,12 @@ func (s *stream) take(p []byte) {
 }
 
 // updateReading lets the reader continue if the handler accepts input. The reader also continues on a paused
-// connection, so that it can detect EOF, but only until pausedMax bytes are unconsumed.
+// connection, so that it can detect EOF, but only until pausedMax or Conn.pausedLimit bytes are unconsumed.
 func (s *stream) updateReading() {
 	if s.sawEOF || (s.paused && s.hungUp()) {
 		s.loop.Post(s.handleHangup)
 	}
-	if s.granted || !s.started || s.Closing() || (s.paused && s.InputLen() >= pausedMax) {
+	if s.granted || !s.started || s.Closing() || (s.paused && s.InputLen() >= max(pausedMax, s.pausedLimit)) {
 		return
 	}
 	s.granted = true

@@ -19,7 +19,7 @@ import (
 
 var blockedHandlers = map[string]Handler{"client|unblock": clientUnblock}
 
-// Blocked is a blocked command, such as BLPOP, that usually waits for data in one of its keys. Its session reads no
+// Blocked is a blocked command, such as BLPOP, that usually waits for data in one of its keys. Its session runs no
 // input while the command is blocked.
 //
 // The wait ends with the first of four events: a write to one of the keys, the timeout, CLIENT UNBLOCK, or the end of
@@ -109,9 +109,16 @@ func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 	s.Loop.Worker.Space().AddWaiter(s.Loop.Worker, &b.Waiter)
 	s.Blocked = b
 	s.Loop.addTimeout(b)
-	s.Conn.PauseRead()
+	if n == 0 {
+		s.Conn.PauseRead()
+	} else { // half of the limit, so that the buffered input does not get the client disconnected
+		s.Conn.PauseAndBuffer(min(maxInputBehindBlocked, s.Loop.Engine.Cfg.ClientQueryBufferLimit/2))
+	}
 	s.Parser.Reset() // any partly parsed later command will be parsed again
 }
+
+// maxInputBehindBlocked is how much input is read behind a command that waits for keys, in order to see a hangup.
+const maxInputBehindBlocked = 16 << 20
 
 // reserve prepares b.text and b.args for a copy of the command, and sets b.bytes. b.text must not grow afterwards,
 // because the earlier copies would keep each outgrown array alive.

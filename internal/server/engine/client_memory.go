@@ -107,7 +107,7 @@ func (s *Session) setMemory(memory int64, extra extraMemory) {
 // replies of the current event loop iteration, which are in the loop's shared buffer, and values pinned for zero-copy
 // replies (see pinnedBytes).
 func (s *Session) totalMemory() int64 {
-	n := sessionMemory + int64(s.Buffers.InputCap+s.Buffers.Backlog+s.Parser.Bytes())
+	n := sessionMemory + int64(s.Buffers.InputCap+s.Buffers.readAhead+s.Buffers.Backlog+s.Parser.Bytes())
 	n += s.multiMemory() + s.roleMemory() + s.Settings.memory()
 	n += int64(s.Fieldsets.Memory) + int64(len(s.pinned))*pinOverhead
 	if s.Blocked != nil {

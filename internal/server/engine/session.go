@@ -112,6 +112,8 @@ type bufferSizes struct {
 	InputCap int // capacity of the input buffer; also updated on each tick
 	Unsent   int // output that has not been written
 	Backlog  int // output that the kernel had not yet accepted; updated at the start of a batch and on each tick
+
+	readAhead int // input that was read behind a blocked command, in addition to InputCap; updated on each tick
 }
 
 // IsClosed reports whether the session has been removed from the list of clients.
@@ -342,6 +344,9 @@ func (s *Session) tick() {
 	}
 	s.Buffers.Backlog = s.Buffers.Unsent - s.Conn.PinnedBytes()
 	s.Buffers.InputCap = s.Conn.InputCap()
+	if s.Roles.Master == nil { // a replica accounts for the buffered stream itself
+		s.Buffers.readAhead = s.Conn.ReadAheadLen()
+	}
 	s.Parser.Release()
 	if s.Roles.Subscriber != nil {
 		s.Roles.Subscriber.Tick()
