@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"hash/maphash"
 	"maps"
 
 	"vermilion/internal/base/invariants"
@@ -50,11 +51,20 @@ func (db *DB) ScanBlessed(w *Worker, cursor uint64, count int, visit func(name s
 		w.LockStripe(i)
 		for j := i; j < len(db.partitions); j += stripes {
 			for name := range db.partitions[j].blessed {
-				visit(name)
-				count--
+				if _, overridden := db.s.overrides[maphash.String(db.s.seed, name)]; !overridden {
+					visit(name)
+					count--
+				}
 			}
 		}
 		w.Unlock()
+		for _, h := range db.s.overridesBetween(positionIn(i, 0), positionIn(i+1, 0)) { // see scan_overrides.go
+			if k := db.s.lockOverridden(w, h); db.Blessed(k) {
+				visit(string(k.Name))
+				count--
+			}
+			w.Unlock()
+		}
 	}
 	return 0
 }

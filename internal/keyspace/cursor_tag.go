@@ -2,8 +2,8 @@ package keyspace
 
 import "math/rand/v2"
 
-// A scan position depends on the hash seeds of the process, the number of stripes and the partition overrides. Where
-// clients move between servers without knowing it, a cursor therefore names the copy of the data that it belongs to:
+// A scan position depends on the hash seeds of the process and on the number of stripes. Where clients move between
+// servers without knowing it, a cursor therefore names the copy of the data that it belongs to:
 //
 //	position << cursorTagBits | tag
 //

@@ -1,6 +1,7 @@
 package keyspace
 
 import (
+	"bytes"
 	"hash/maphash"
 	"maps"
 	"slices"
@@ -21,7 +22,7 @@ import (
 
 // partitionOverride maps a name to a partition other than the one its hash selects.
 type partitionOverride struct {
-	name      string
+	name      []byte
 	partition int
 }
 
@@ -53,8 +54,7 @@ func (s *Space) OverrideEpoch() int64 { return s.overrideEpoch }
 // cheapGate reports whether the caller can hold the gate exclusively without stalling other event loops.
 //
 // A large value always gets an override. A medium-sized one gets it only as an optimization, so only if there are no
-// drawbacks: the gate is cheap, there are few overrides, and dstKey does not exist. A name that changes its partition
-// while it exists can be missed by a SCAN in progress.
+// drawbacks: the gate is cheap, there are few overrides, and dstKey does not exist.
 func (db *DB) CostlyToMove(k, dstKey Key, cheapGate bool) bool {
 	e := db.Peek(k)
 	if e.IsNil() || db.arena(k) == db.arena(dstKey) {
@@ -100,8 +100,8 @@ func (s *Space) OverridePartition(w *Worker, dstKey, k Key) Key {
 		if examined > overrideGCSample {
 			break
 		}
-		old := s.Key([]byte(at.name))
-		if at.name != string(dstKey.Name) && !s.existsInAnyDB(old) && !s.isAwaitedOrWatched(old) {
+		old := s.Key(at.name)
+		if !bytes.Equal(at.name, dstKey.Name) && !s.existsInAnyDB(old) && !s.isAwaitedOrWatched(old) {
 			s.moveName(w, old, s.partitionOf(maphash.Bytes(s.seed, old.Name)))
 		}
 	}
@@ -143,8 +143,9 @@ func (s *Space) moveName(w *Worker, k Key, partition int) {
 		if s.overrides == nil {
 			s.overrides = map[uint64]partitionOverride{}
 		}
-		s.overrides[h] = partitionOverride{string(k.Name), partition}
+		s.overrides[h] = partitionOverride{bytes.Clone(k.Name), partition}
 	}
+	s.orderOverride(h)
 	s.overrideEpoch++
 	moved := s.Key(k.Name)
 	from, to := s.stripes[s.StripeOf(k)], s.stripes[s.StripeOf(moved)]
@@ -197,7 +198,7 @@ func (s *Space) moveName(w *Worker, k Key, partition int) {
 func (s *Space) adoptOverrides(w *Worker, t *Space) {
 	for _, overrides := range []map[uint64]partitionOverride{maps.Clone(s.overrides), t.overrides} {
 		for _, at := range overrides {
-			name := []byte(at.name)
+			name := at.name
 			if partition := t.partitionOf(t.Key(name).Hash); partition != s.partitionOf(s.Key(name).Hash) {
 				s.moveName(w, s.Key(name), partition)
 			}

@@ -18,8 +18,11 @@ import (
 // Many clients parse the cursor as a 32-bit integer, so it is kept within table.CursorBits bits. It is wider only if a
 // table has too many buckets for that, which in Redis already happens with fewer keys. Because of the limited width,
 // neighboring entries can have the same cursor. Scan cannot stop between such entries, so it may visit more than count
-// entries.
+// entries. If there are partition overrides, it may visit one more, or fewer; see scan_overrides.go.
 func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry)) uint64 {
+	if len(db.s.overrides) != 0 {
+		return db.scanWithOverrides(w, cursor, count, visit)
+	}
 	partitionBits := db.s.partitionBits()
 	i := int(cursor & db.s.mask)
 	page := table.Page{Cursor: cursor >> partitionBits, Remaining: count, Reserved: partitionBits}

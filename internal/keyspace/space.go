@@ -42,6 +42,7 @@ type Space struct {
 	// overrides holds the partitions of key names that RENAME has moved (see partitionOverride), indexed by the plain
 	// hash of the name. It is written with the gate held exclusively.
 	overrides     map[uint64]partitionOverride
+	overrideOrder []uint64 // the keys of overrides, sorted by scanPosition
 	overrideEpoch int64
 
 	cursorTag     uint64 // see RenewCursorTag

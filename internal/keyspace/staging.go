@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	"vermilion/internal/base/crash"
@@ -16,7 +17,8 @@ func (s *Space) NewStaging() (*Space, error) {
 	if err != nil {
 		return nil, err
 	}
-	t.seed, t.overrides = s.seed, maps.Clone(s.overrides)
+	t.seed = s.seed
+	t.overrides, t.overrideOrder = maps.Clone(s.overrides), slices.Clone(s.overrideOrder)
 	return t, nil
 }
 
