@@ -32,7 +32,8 @@
 //
 // # Health
 //
-// The nodes tell each other what is wrong with them (health.go), and compare their wall clocks (clocks.go).
+// The nodes tell each other what is wrong with them (health.go), and compare their wall clocks (clocks.go). A leader
+// whose process keeps stalling hands over to another node (stalls.go).
 //
 // # Membership
 //

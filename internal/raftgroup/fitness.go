@@ -31,7 +31,11 @@ func (n *Node) impediment() Impediment {
 	case n.lag() > limit:
 		return Impediment{Unfit, "lags behind the leader"}
 	}
-	return n.host.Impediment()
+	known := n.host.Impediment()
+	if known.Severity != Unfit && n.host.Now() < n.stalls.impededUntil {
+		return stalledProcess
+	}
+	return known
 }
 
 // severityOf returns the severity of another node's impediment. A node that is absent or not ready is unfit.
@@ -76,8 +80,8 @@ const yieldTimeouts = 2
 
 // yieldToFitterVoter makes a leader that was elected in spite of an impediment hand over to a better node.
 //
-// An impediment that arises later is no reason to. A pause of the leader is meant to stop the group's writes, and the
-// clients that fill one leader would fill the next.
+// An impediment that arises later is no reason to, except for stalls. A pause of the leader is meant to stop the
+// group's writes, and the clients that fill one leader would fill the next.
 func (n *Node) yieldToFitterVoter() {
 	t := n.tenure
 	own := Unfit
@@ -87,10 +91,13 @@ func (n *Node) yieldToFitterVoter() {
 		}
 		own = t.impediment.Severity
 	}
-	if own == Fit || t.successor != 0 || n.repair.forced || n.host.Now()-t.began < yieldTimeouts*n.cfg.ElectionTimeout {
-		return
-	}
-	if id := n.bestSuccessor(); n.severityOf(id) < own && n.hasRightClock(id) {
-		n.beginTransfer(id)
+	switch {
+	case t.successor != 0 || n.repair.forced || n.host.Now()-t.began < yieldTimeouts*n.cfg.ElectionTimeout:
+	case own != Fit:
+		if id := n.bestSuccessor(); n.severityOf(id) < own && n.hasRightClock(id) {
+			n.beginTransfer(id)
+		}
+	case n.stalls.lostPeriods >= maxLostPeriods && n.impediment() == stalledProcess:
+		n.yieldToSteadyVoter()
 	}
 }

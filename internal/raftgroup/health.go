@@ -13,6 +13,7 @@ type Health struct {
 	Unapplied uint64 `json:"unapplied,omitempty"` // the number of committed entries that it has stored but not applied
 
 	Impediment Impediment `json:"impediment,omitzero"`
+	Steady     bool       `json:"steady,omitempty"` // its process runs without stalls; see stalls.go
 
 	Clock      time.Duration `json:"clock"` // its wall clock, since the Unix epoch
 	WrongClock bool          `json:"wrongClock,omitempty"`
@@ -25,7 +26,7 @@ func (n *Node) health() Health {
 	h := Health{
 		Trouble: n.trouble(), Unapplied: n.decided - min(n.decided, n.dataset.appliedIndex()),
 		Clock: n.wallClock(), WrongClock: n.clocks.offset != 0, Leads: map[uint64]time.Duration{},
-		Impediment: n.impediment(),
+		Impediment: n.impediment(), Steady: n.host.Now() >= n.stalls.steadyFrom,
 	}
 	for id, c := range n.clocks.others {
 		h.Leads[id] = c.lead

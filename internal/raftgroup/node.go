@@ -82,6 +82,7 @@ type Node struct {
 	peers     peers
 	catchUp   catchUp
 	clocks    clocks
+	stalls    stalls
 	founding  foundingKind
 	founders  []Member // the members of the group that this node is founding
 
@@ -97,6 +98,7 @@ func New(cfg Config, log *wal.Log, host Host) (*Node, error) {
 	n := &Node{cfg: cfg, host: host, log: log}
 	// Before a restart, this node may have granted a lease that is still running.
 	n.noVoteBefore = host.Now() + cfg.ElectionTimeout
+	n.stalls = stalls{lastTick: host.Now(), periodBegan: host.Now()}
 	if err := n.startRaft(); err != nil {
 		return nil, err
 	}
@@ -143,6 +145,7 @@ func (n *Node) SnapshotName() string { return n.snapshots.stored.File.Name }
 func (n *Node) Tick() {
 	n.peers.judgedAt = n.host.Now()
 	n.ticks++
+	n.measureStalls()
 	if n.founding == notFounding {
 		n.raft.Tick()
 		n.forgetSilentLeader()
