@@ -1,9 +1,12 @@
 package ft_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
+	"vermilion/internal/config"
+	"vermilion/internal/server"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft"
 	"vermilion/internal/server/servertest"
@@ -71,4 +74,28 @@ func TestSearchDuringInheritedBackfill(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A node may begin to lead just when its backfill is about to stop at maxmemory.
+func TestInheritedBackfillAtMaxmemory(t *testing.T) {
+	ts := servertest.StartConfigured(t, 1, func(cfg *config.Config) {
+		cfg.Port = servertest.FreePort(t)
+		cfg.RaftGroup, cfg.RaftNodes = "test", []string{fmt.Sprint("127.0.0.1:", cfg.Port)}
+	}, func(*server.Server) {})
+	c := ts.Dial()
+	c.Await("the node leads", func() bool { return c.InfoField("role") == "master" })
+	wantOK(c, "config set search-timeout 0|ft.create other prefix 1 other: schema n numeric")
+	c.Want(`eval "for i = 1, 2500 do redis.call('hset', i, 'n', i) end" 0`, "null")
+	release := ft.HoldBackfills(ts.Engine)
+	wantOK(c, "ft.create i schema n numeric|config set maxmemory 1")
+	cron, done := ts.Engine.Cron.Calls, make(chan struct{})
+	cron <- func() {
+		defer close(done)
+		release()
+		evict := <-cron // the backfill's last attempt to get memory
+		ft.RequireComplete(ts.Engine)
+		evict()
+	}
+	<-done
+	c.Want("ft.search i * limit 0 0", "*[:2500 ]")
 }

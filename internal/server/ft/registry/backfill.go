@@ -145,9 +145,10 @@ func (r *Registry) runBackfill() {
 	for _, l := range b.segments {
 		r.IndexingStats.RestoredDocuments.Add(int64(l.core.FinishRestore()))
 	}
+	outOfMemory := overMemory && cursor != 0
 	var filled []*Generation
 	w.Exclusively(func() {
-		filled, b.scanned = slices.Collect(maps.Keys(b.generations)), true
+		filled, b.scanned = slices.Collect(maps.Keys(b.generations)), !outOfMemory
 		r.engine.ResumePostponed()
 	})
 	// Finish the HNSW graphs. A generation that was dropped in the meantime has none.
@@ -159,7 +160,7 @@ func (r *Registry) runBackfill() {
 			}
 		}
 	}
-	w.Exclusively(func() { r.endBackfill(b, overMemory && cursor != 0) })
+	w.Exclusively(func() { r.endBackfill(b, outOfMemory) })
 }
 
 // mayAbort reports whether a backfill stops at maxmemory. The leader of a Raft group finishes a rebuild, as it would
@@ -170,7 +171,11 @@ func (r *Registry) mayAbort(b *backfill) bool { return !r.engine.InGroup() || !b
 func (r *Registry) endBackfill(b *backfill, outOfMemory bool) {
 	if outOfMemory {
 		r.log.Warningf("Search: stopped the backfill because maxmemory is exceeded; indexes are incomplete")
+		indexes := slices.Collect(maps.Values(b.generations))
 		b.abort()
+		if !r.mayAbort(b) { // RequireComplete was called after the scan had stopped
+			r.rebuildAborted(indexes)
+		}
 	} else {
 		r.finishBackfill(b)
 	}

@@ -1,6 +1,9 @@
 package registry
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 // rebuildAll discards the contents of all indexes and indexes all keys again in the background. It is called when the
 // dataset has been replaced, as after a restart or a full synchronization. The caller must hold the gate exclusively.
@@ -36,15 +39,23 @@ func (r *Registry) rebuild(indexes []*Index) {
 // RequireComplete turns all unfinished backfills into rebuilds. It is for a node that takes over the clients of another
 // one, which may have finished them. The caller must hold the gate exclusively.
 func (r *Registry) RequireComplete() {
-	var aborted []*Index
 	for _, ix := range r.indexes {
-		if ix.Newest().partialProgress != 0 {
-			aborted = append(aborted, ix)
-		}
 		for _, g := range ix.generations {
 			if g.backfill != nil {
 				r.markRebuild(g)
 			}
+		}
+	}
+	r.rebuildAborted(r.indexes)
+}
+
+// rebuildAborted rebuilds those of the candidates whose latest backfill has stopped at maxmemory. The caller must hold
+// the gate exclusively.
+func (r *Registry) rebuildAborted(candidates []*Index) {
+	var aborted []*Index
+	for _, ix := range r.indexes {
+		if ix.Newest().partialProgress != 0 && slices.Contains(candidates, ix) {
+			aborted = append(aborted, ix)
 		}
 	}
 	r.rebuild(aborted)
