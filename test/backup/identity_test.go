@@ -12,6 +12,7 @@ import (
 
 	format "vermilion/internal/tools/backup/repository"
 	"vermilion/internal/tools/backup/store"
+	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
 )
 
@@ -208,5 +209,42 @@ func TestLostConfiguration(t *testing.T) {
 	lose()
 	if out, err := r.once("run", s.Addr, "--spool", p.spool); !bytes.Contains(out, []byte("no valid configuration")) {
 		t.Errorf("%v: %s", err, out)
+	}
+}
+
+// The repair of an outvoted leader is not in the stream, so a backup that began with its data needs a new base.
+func TestRepairReachesBackup(t *testing.T) {
+	t.Parallel()
+	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
+	g := grouptest.Start(t, grouptest.Options{
+		Args:            slices.Concat(sourceArgs, []string{"--raft-verify-interval", "0"}),
+		ElectionTimeout: grouptest.SteadyTimeout,
+	})
+	g.Must(t, "SET", "balance", "right")
+	check(t, g.Verify())
+	faulty := g.AwaitHealthy(t)
+	faulty.Client(t).Must(t, "DEBUG", "DIVERGE", "balance", "mistaken")
+	r.follow(faulty.Addr)
+	r.awaitBase(1)
+	check(t, v.restore(r))
+	if string(v.c.Must(t, "GET", "balance").Text) != "mistaken" {
+		t.Skip("an unplanned election has kept the wrong value out of the backup")
+	}
+
+	oracle.Eventually(t, "that all nodes agree", func() bool {
+		verdicts, err := g.AwaitLeader(t).Verdicts() // it may have stepped down
+		return err == nil && verdicts.AreSame()
+	})
+	later := r.record(g.AwaitHealthy(t).Process, "SET later yes")
+	for _, id := range r.list().Undecided {
+		if id != later.id {
+			r.must("retire", "--timeline", id)
+		}
+	}
+	check(t, v.restore(r))
+	for key, want := range map[string]string{"balance": "right", "later": "yes"} {
+		if got := string(v.c.Must(t, "GET", key).Text); got != want {
+			t.Errorf("%s is %q in the backup, want %q", key, got, want)
+		}
 	}
 }
