@@ -85,26 +85,42 @@ func (c *Ctx) allowPlain(bytes int) bool {
 	return fits
 }
 
-// fewValues is a number of compressed values or elements that fit into the smallest budget.
+// fewValues is a number of compressed values or stream entries that fit into the smallest budget.
 const fewValues = 256
 
-// allowPlainElements calls allowPlain for up to count elements of a list.
-func (c *Ctx) allowPlainElements(l types.List, count int64) bool {
-	return count <= fewValues || c.allowPlain(l.Saving(count))
+// allowPlainElements calls allowPlain for up to count elements of a list that follow the first skip ones from an end.
+func (c *Ctx) allowPlainElements(l types.List, end types.ListEnd, skip int, count int64) bool {
+	return c.allowPlain(l.Saving(end, skip, count))
 }
 
-// allowPlainKeys is AllowPlainValues for a command whose keys hold no lists or streams.
+// allowPlainKeys is AllowPlainValues for a command that reads no lists or streams.
 func (c *Ctx) allowPlainKeys() bool {
-	return len(c.Keys) <= fewValues || c.AllowPlainValues()
+	return len(c.Keys) <= fewValues || c.allowPlain(c.DB.CompressedSaving(c.Keys))
 }
 
 // AllowPlainValues reports whether the command may hold the whole values of its keys decompressed, and replies with an
 // error if not.
-func (c *Ctx) AllowPlainValues() bool { return c.allowPlain(c.DB.CompressedSaving(c.Keys)) }
+func (c *Ctx) AllowPlainValues() bool {
+	bytes := 0
+	for _, k := range c.Keys {
+		if e := c.DB.Peek(k); !e.IsNil() {
+			bytes += types.CompressedSaving(c.DB.Arena(k), e)
+		}
+		if !c.allowPlain(bytes) {
+			return false
+		}
+	}
+	return true
+}
 
 // allowPlainEntries calls allowPlain for up to count entries of a stream in the range [first, last].
-func (c *Ctx) allowPlainEntries(s types.Stream, first, last types.StreamID, count int64) bool {
-	return count <= fewValues || c.allowPlain(s.Saving(first, last, count))
+func (c *Ctx) allowPlainEntries(s types.Stream, first, last types.StreamID, reverse bool, count int64) bool {
+	return count <= fewValues || c.allowPlain(s.Saving(first, last, reverse, count))
+}
+
+// allowPlainIDs calls allowPlain for the entries of a stream that have the given IDs.
+func (c *Ctx) allowPlainIDs(s types.Stream, ids []types.StreamID) bool {
+	return len(ids) <= fewValues || c.allowPlain(s.SavingOf(ids))
 }
 
 // limitPlainReply lowers the limit for a reply that may end early, if values may be compressed. 0 means no limit.

@@ -209,7 +209,7 @@ func lrange(c *Ctx) {
 		return
 	}
 	from, count := indexRange(first, last, l.Len())
-	if c.allowPlainElements(l, int64(count)) {
+	if c.allowPlainElements(l, types.Head, from, int64(count)) {
 		replyElements(c, l, from, count, types.Tail)
 	}
 }

@@ -60,7 +60,7 @@ func (m *listMove) run(c *Ctx) (replied bool) {
 	if m.exactly && int64(size) < m.count {
 		return false
 	}
-	if !c.allowPlainElements(src, m.count) {
+	if !c.allowPlainElements(src, m.from, 0, m.count) {
 		return true
 	}
 	n := int(min(m.count, int64(size)))

@@ -43,7 +43,7 @@ func pop(c *Ctx, end types.ListEnd) {
 		c.listElementsRemoved(0, l, popEvents[end], 1)
 	case count == 0:
 		c.Array(0)
-	case c.allowPlainElements(l, count):
+	case c.allowPlainElements(l, end, 0, count):
 		popMany(c, 0, l, end, count)
 	}
 }
@@ -126,7 +126,7 @@ func lmpopFirst(c *Ctx, end types.ListEnd, count int64) (replied bool) {
 		if l.IsNil() {
 			continue
 		}
-		if !c.allowPlainElements(l, count) {
+		if !c.allowPlainElements(l, end, 0, count) {
 			return true
 		}
 		c.Array(2)

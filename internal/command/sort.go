@@ -124,11 +124,7 @@ func sortElements(c *Ctx, canStore bool) {
 		o.by = nil
 	}
 	from, to := o.limit(src.n)
-	loaded := src.n
-	if o.unsorted {
-		loaded = to - from
-	}
-	if !src.list.IsNil() && !c.allowPlainElements(src.list, int64(loaded)) {
+	if !src.list.IsNil() && !c.allowPlainSource(src.list, &o, from, to) {
 		return
 	}
 	var s *sorter
@@ -156,6 +152,17 @@ func sortElements(c *Ctx, canStore bool) {
 	} else {
 		replySorted(c, s, &o, from, to)
 	}
+}
+
+// allowPlainSource calls allowPlain for the elements that SORT loads from a list to return the positions [from, to).
+func (c *Ctx) allowPlainSource(l types.List, o *sortOptions, from, to int) bool {
+	end := types.Head
+	if !o.unsorted {
+		from, to = 0, l.Len()
+	} else if o.desc {
+		end = types.Tail
+	}
+	return c.allowPlainElements(l, end, from, int64(to-from))
 }
 
 // limit returns the range [from, to) that LIMIT selects from n elements.

@@ -240,7 +240,7 @@ func streamRange(c *Ctx, minArg, maxArg int, reverse bool) {
 
 // replyEntries replies with up to count entries whose IDs are in the range [first, last], and returns their number.
 func (c *Ctx) replyEntries(s types.Stream, first, last types.StreamID, reverse bool, count int64) (n int) {
-	if !c.allowPlainEntries(s, first, last, count) {
+	if !c.allowPlainEntries(s, first, last, reverse, count) {
 		return 0
 	}
 	mark := c.Mark()

@@ -79,7 +79,7 @@ func xclaim(c *Ctx) {
 		ids = append(ids, id)
 	}
 	o, ok := c.parseClaimOptions(5 + len(ids))
-	if !ok || (!o.justID && !c.allowPlainEntries(s, types.StreamID{}, newEntries, int64(len(ids)))) {
+	if !ok || (!o.justID && !c.allowPlainIDs(s, ids)) {
 		return
 	}
 	c.upgradeToWrite()

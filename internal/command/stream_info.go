@@ -39,7 +39,7 @@ func xinfoStream(c *Ctx) {
 	if count == 0 {
 		count = math.MaxInt64
 	}
-	if !c.allowPlainEntries(s, types.StreamID{}, newEntries, count) {
+	if !c.allowPlainEntries(s, types.StreamID{}, newEntries, false, count) {
 		return
 	}
 	pairs := 10 + idempotencyPairs

@@ -385,13 +385,14 @@ func (db *DB) storeFrame(k Key, e entry.Entry, p table.Probe, d *compress.Dictio
 	types.SetFrame(a, e, d, frame)
 }
 
-// CompressedSaving estimates by how many bytes the values of the locked keys would grow if they were not compressed.
+// CompressedSaving returns by how many bytes the strings, hashes and JSON documents at the locked keys would grow if
+// they were not compressed.
 func (db *DB) CompressedSaving(keys []Key) (bytes int) {
 	if !db.s.compression.active.Load() {
 		return 0
 	}
 	for _, k := range keys {
-		if e := db.Peek(k); !e.IsNil() {
+		if e := db.Peek(k); !e.IsNil() && e.Compressed() {
 			bytes += types.CompressedSaving(db.arena(k), e)
 		}
 	}

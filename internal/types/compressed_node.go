@@ -290,67 +290,16 @@ func nodesUsage(a *arena.Arena, t *tree.Tree, numSamples int) int {
 		return treeUsage(a, t, numSamples)
 	}
 	first, last := t.First(a), t.Last(a)
-	return t.Bytes() + a.Size(t.Ref(a, &first)) + a.Size(t.Ref(a, &last)) + sumOfInner(a, t, numSamples, a.Size)
+	return t.Bytes() + a.Size(t.Ref(a, &first)) + a.Size(t.Ref(a, &last)) + innerUsage(a, t, numSamples)
 }
 
-// CompressedSaving estimates by how many bytes e's value would grow if it were not compressed.
-func CompressedSaving(a *arena.Arena, e entry.Entry) int {
-	switch {
-	case e.Compressed():
-		return PlainLen(a, e) - len(e.Payload(a).Frame())
-	case e.Type() == entry.Stream:
-		return StreamOf(a, e).nodes().saving()
-	case e.Type() == entry.List:
-		return ListOf(a, e).Saving(math.MaxInt64)
-	}
-	return 0
-}
-
-// Saving is like CompressedSaving, for up to count elements.
-func (l List) Saving(count int64) int {
-	if rootOf(l.a, l.e.Root()) == nil {
-		return 0
-	}
-	return int(float64(l.nodes().saving()) * min(float64(count)/float64(l.Len()), 1))
-}
-
-// Saving is like CompressedSaving, for up to count entries in the range [first, last].
-func (s Stream) Saving(first, last StreamID, count int64) int {
-	if compressedIn(s.a).nodes == 0 {
-		return 0
-	}
-	root := s.root()
-	indexOf := func(id StreamID) int {
-		if c, ok := s.packFor(id); ok {
-			return root.packs.Index(s.a, &c)
-		}
-		return 0
-	}
-	packs := indexOf(last) - indexOf(first)
-	if packs <= savingSamples { // estimating would take as long as reading
-		return 0
-	}
-	share := min(float64(packs)/float64(root.packs.Len()), float64(count)/float64(root.Length))
-	return int(float64(s.nodes().saving()) * share)
-}
-
-const savingSamples = 64
-
-func (ch nodeChain) saving() int {
-	if compressedIn(ch.a).nodes == 0 {
-		return 0
-	}
-	saved := func(r arena.Ref) int { return plainSize(ch.a, r, ch.prefix) - ch.a.Size(r) }
-	return sumOfInner(ch.a, ch.t, savingSamples, saved)
-}
-
-// sumOfInner estimates the sum of f over all blocks but the first and the last, from evenly spaced samples.
-func sumOfInner(a *arena.Arena, t *tree.Tree, numSamples int, f func(arena.Ref) int) (sum int) {
+// innerUsage estimates the size of all blocks but the first and the last, from evenly spaced samples.
+func innerUsage(a *arena.Arena, t *tree.Tree, numSamples int) (sum int) {
 	inner := t.Len() - 2
 	numSamples = min(max(numSamples, 1), inner)
 	for i := range numSamples {
 		c := t.AtIndex(a, 1+(2*i+1)*inner/(2*numSamples))
-		sum += f(t.Ref(a, &c))
+		sum += a.Size(t.Ref(a, &c))
 	}
 	return sum * inner / max(numSamples, 1)
 }
