@@ -214,6 +214,31 @@ func TestSettingFollowsSlots(t *testing.T) {
 	}
 }
 
+// A list or stream arrives as one command that is larger than the target's maxmemory.
+func TestMigrationOfLargeValue(t *testing.T) {
+	for _, s := range []shape{shapes[1], shapes[3]} {
+		t.Run(s.name, func(t *testing.T) {
+			source, target := startShards(t, 2)
+			from, to := source.Client(t), target.Client(t)
+			s.name, s.perKey = "{b}large", 25_000
+			s.store(t, from, s.perKey)
+			from.Must(t, "CONFIG", "SET", "rdbcompression", "no")
+			to.Must(t, "CONFIG", "SET", "maxmemory", strconv.Itoa(tightMaxmemory), "maxmemory-policy", "allkeys-lru")
+			to.Must(t, "SET", "{a}bystander", "1")
+			from.Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "3300", "3300", "NODE", idOf(t, to))
+			var state string
+			oracle.Eventually(t, "the migration has ended", func() bool {
+				state = from.Must(t, "CLUSTER", "GETSLOTMIGRATIONS").String()
+				return strings.Contains(state, "success") || strings.Contains(state, "failed")
+			})
+			if !strings.Contains(state, "success") {
+				t.Errorf("got %s", state)
+			}
+			wantInfo(t, to, "evicted_keys", 0)
+		})
+	}
+}
+
 func TestStalledMigrationIsBounded(t *testing.T) {
 	source, target := startShards(t, 500)
 	from, to := source.Client(t), target.Client(t)

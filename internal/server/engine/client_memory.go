@@ -62,7 +62,10 @@ func (e *Engine) RetainedShare() int64 {
 func (s *Session) CountMemory() {
 	_, retained := s.pinnedBytes()
 	extra := extraMemory{retained: retained, queries: s.queryMemory()}
-	if m := s.totalMemory() + extra.total(); !s.closed && (m != s.memory || extra != s.extra) {
+	if s.Roles.Importer != nil {
+		extra.imported = int64(s.Buffers.InputCap)
+	}
+	if m := s.totalMemory() - extra.imported + extra.total(); !s.closed && (m != s.memory || extra != s.extra) {
 		s.setMemory(m, extra)
 	}
 }
@@ -85,6 +88,9 @@ func (s *Session) queryMemory() (n int64) {
 type extraMemory struct {
 	retained int64 // deleted values that are kept for zero-copy replies; the keyspace counts them already
 	queries  int64 // see Session.queryMemory
+	// imported is the input buffer of an import session. It is in neither total nor the session's memory, because a
+	// thread that added one counter and subtracted another could see an excess in between, and evict keys.
+	imported int64
 }
 
 func (m extraMemory) total() int64 { return m.retained + m.queries }
@@ -99,6 +105,9 @@ func (s *Session) setMemory(memory int64, extra extraMemory) {
 	if extra != s.extra {
 		l.extraMemory.Add(extra.total() - s.extra.total())
 		l.retainedMemory.Add(extra.retained - s.extra.retained)
+		if extra.imported != s.extra.imported {
+			l.Engine.Counters.importBuffers.Add(extra.imported - s.extra.imported)
+		}
 	}
 	s.memory, s.extra = memory, extra
 }

@@ -12,7 +12,11 @@ import (
 // UsedMemory returns used_memory for INFO: the data, the clients, the replication backlog, the memory that subsystems
 // report, and the memory in use at startup.
 func (e *Engine) UsedMemory() int64 {
-	return e.Space.UsedMemory() + e.memoryOutsideKeyspace() + e.Counters.ExportBuffer.Load()
+	return e.Space.UsedMemory() + e.memoryOutsideKeyspace() + e.migrationBuffers()
+}
+
+func (e *Engine) migrationBuffers() int64 {
+	return e.Counters.ExportBuffer.Load() + e.Counters.importBuffers.Load()
 }
 
 func (e *Engine) memoryOutsideKeyspace() int64 {
@@ -40,8 +44,7 @@ func (e *Engine) MemoryOverLimit() int64 {
 // memory that will soon be released as a result of earlier deletions, and the few megabytes that compression needs, so
 // that compressing or reading a value never evicts another.
 func (e *Engine) NotCountedMemory() int64 {
-	return e.Space.RetiredMemory() - e.countedReplyMemory() + e.notCountedOutsideKeyspace() +
-		e.Counters.ExportBuffer.Load()
+	return e.Space.RetiredMemory() - e.countedReplyMemory() + e.notCountedOutsideKeyspace() + e.migrationBuffers()
 }
 
 func (e *Engine) notCountedOutsideKeyspace() int64 {

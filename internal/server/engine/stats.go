@@ -148,6 +148,9 @@ type counters struct {
 	// ExportBuffer is the number of bytes that a slot migration has queued for its target. Like the buffers of
 	// replicas, they are used memory that causes no eviction.
 	ExportBuffer atomic.Int64
+	// importBuffers is the same for the target: the bytes of the input buffers of its import sessions. A compressed
+	// value arrives as one command, which may be much larger than the memory that the value will take.
+	importBuffers atomic.Int64
 }
 
 // NoteFailure records a failure unless there was an earlier one, of which it may be only a consequence.
