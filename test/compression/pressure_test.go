@@ -397,3 +397,21 @@ func TestHotPageOfAList(t *testing.T) {
 		t.Errorf("%d decompressions", n)
 	}
 }
+
+func TestImportModeCompresses(t *testing.T) {
+	skipIfEager(t)
+	c := start(t, "--value-compression", "yes", "--value-compression-idle-seconds", "3600", "--import-mode", "yes",
+		"--maxmemory-policy", "allkeys-lru").Client(t)
+	const records = 10_000
+	shapes[0].store(t, c, records)
+	used := c.InfoInt(t, "used_memory") - c.InfoInt(t, "mem_not_counted_for_evict")
+	c.Must(t, "CONFIG", "SET", "maxmemory", fmt.Sprint(used-records*recordSize/2))
+	shapes[0].check(t, c, records)
+
+	c.Must(t, "CONFIG", "SET", "maxmemory", "1")
+	oracle.Eventually(t, "writes are refused", func() bool {
+		reply, err := c.Do("SET", "probe", "1")
+		return err == nil && strings.HasPrefix(string(reply.Text), "OOM")
+	})
+	wantInfo(t, c, "evicted_keys", 0)
+}

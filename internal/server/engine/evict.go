@@ -28,7 +28,7 @@ func (l *Loop) PerformEvictions() bool {
 			return true
 		}
 		// The budget would miss the memory of lazily evicted values that the background goroutine frees.
-		if l.budget.evicting && !l.Engine.Cfg.LazyfreeLazyEviction && !l.Engine.Importing() && l.evict(l.overBudget) {
+		if l.budget.evicting && !l.Engine.Cfg.LazyfreeLazyEviction && l.evict(l.overBudget) {
 			return true
 		}
 	}
@@ -36,10 +36,6 @@ func (l *Loop) PerformEvictions() bool {
 	if l.measureExcess() <= 0 {
 		l.Engine.Counters.OverLimit.record(false)
 		return true
-	}
-	if l.Engine.Importing() {
-		l.Engine.Counters.OverLimit.record(true)
-		return false
 	}
 	fits := l.evict(l.measureExcess)
 	l.budget.evicting = fits
@@ -67,7 +63,7 @@ func (l *Loop) evict(excessBytes func() int64) bool {
 		return excess
 	})
 	if space := l.Engine.Space; timedOut { // the cron must be able to finish
-		fits = space.CanCompressMore() || space.HasEvictableKeys(l.Worker)
+		fits = space.CanCompressMore() || (!l.Engine.Importing() && space.HasEvictableKeys(l.Worker))
 	}
 	l.Engine.Counters.OverLimit.record(timedOut || !fits)
 	if len(l.Worker.Ready) != 0 {
@@ -138,7 +134,7 @@ func (c *cron) evictSome() (more bool) {
 	c.Worker.Enter()
 	defer c.Worker.Leave()
 	e, start := c.engine, time.Now()
-	if e.Cfg.Maxmemory == 0 || (e.IsReplica() && e.Cfg.ReplicaIgnoreMaxmemory) || e.Importing() {
+	if e.Cfg.Maxmemory == 0 || (e.IsReplica() && e.Cfg.ReplicaIgnoreMaxmemory) {
 		return false
 	}
 	if e.dataIsFrozen() || e.Conditions.Any(ScriptBusy) || e.LacksLease() {
@@ -158,8 +154,8 @@ func (c *cron) evictSome() (more bool) {
 	return more
 }
 
-// evictKeys is keyspace.Space.Evict, once compression cannot help. It also records that a replica has dropped keys that
-// its master still has.
+// evictKeys is keyspace.Space.Evict, once compression cannot help. In import-mode it only compresses. It also records
+// that a replica has dropped keys that its master still has.
 func (e *Engine) evictKeys(w *keyspace.Worker, excessBytes func() int64) (fits bool) {
 	if e.Space.CompressToFit(w, excessBytes) {
 		return true
@@ -168,7 +164,11 @@ func (e *Engine) evictKeys(w *keyspace.Worker, excessBytes func() int64) (fits b
 		return false
 	}
 	before := w.Stats.Evicted
-	fits = e.Space.Evict(w, excessBytes)
+	if e.Importing() {
+		fits = excessBytes() <= 0
+	} else {
+		fits = e.Space.Evict(w, excessBytes)
+	}
 	if !fits {
 		w.SweepAfterRefusal()
 	}
