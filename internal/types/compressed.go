@@ -19,6 +19,7 @@ type compressedState struct {
 	totals       CompressedTotals
 	nodes        int // the part of totals.Values that are nodes
 	addedNodes   int // see TakeAddedNodes
+	longestNode  int // an upper bound on the plain length of the compressed nodes
 
 	views [maxViews]view // newest first
 	work  CompressionWork
@@ -80,6 +81,9 @@ func (c *compressedState) read(f frame) []byte {
 		if v := &c.views[i]; v.dictionary == f.dictionary && bytes.Equal(v.data, f.data) {
 			return v.plain
 		}
+	}
+	if f.plainLen() > maxViewBytes {
+		return slices.Clip(c.decompress(make([]byte, 0, f.plainLen()+compress.DecoderSlack), f))
 	}
 	n := len(f.data)
 	buf := make([]byte, n, n+f.plainLen()+compress.DecoderSlack)

@@ -15,7 +15,7 @@ import (
 // The inner nodes of lists and streams are compressed one by one. The first and the last node are always plain, so
 // pushing and popping never meet a compressed one. A compressed node takes the place of the listpack in its block:
 //
-//	[master ID, in a stream][form: 4 bytes][frame length: 2][live entries, in a stream: 2][frame]
+//	[master ID, in a stream][form: 4 bytes][frame length: 4][live entries, in a stream: 2][frame]
 //
 // A listpack begins with its size, which is greater than any form.
 
@@ -30,9 +30,21 @@ const (
 
 const (
 	nodeFrameLenOff = 4
-	nodeLiveOff     = 6
-	nodeFrameOff    = 8
+	nodeLiveOff     = 8
+	nodeFrameOff    = 10
 )
+
+// maxListNode is the size of the largest node of a list that is compressed. A long element makes a node large, and so
+// does LSET. All of it is decompressed for each access, under the stripe's lock and within the command's budget.
+const maxListNode = 4 << 20
+
+// maxNodeSize returns the size of the largest node that is compressed, given the prefix in its block.
+func maxNodeSize(prefix int) int {
+	if prefix == masterSize {
+		return compress.MaxLen
+	}
+	return maxListNode
+}
 
 // nodeDictionary is empty. A node has enough context of its own, and so its size does not depend on other keys.
 var nodeDictionary = compress.Untrained()
@@ -54,7 +66,7 @@ func (n node) size() int {
 	if n.form() == plainNode {
 		return listpack.Bytes(n)
 	}
-	return nodeFrameOff + int(binary.LittleEndian.Uint16(n[nodeFrameLenOff:]))
+	return nodeFrameOff + int(binary.LittleEndian.Uint32(n[nodeFrameLenOff:]))
 }
 
 func (n node) frame() frame {
@@ -88,7 +100,21 @@ func (n node) count(a *arena.Arena, sign int) {
 		c := compressedIn(a)
 		c.nodes += sign
 		c.totals.count(n.frame(), sign)
+		c.longestNode = max(c.longestNode, n.frame().plainLen())
+		if c.nodes == 0 {
+			c.longestNode = 0
+		}
 	}
+}
+
+// ListExpansion returns the bytes that a change of a list in a may need for expanding nodes, beyond a command's usual
+// overhead.
+func ListExpansion(a *arena.Arena) int {
+	const copies = 4 // LINSERT expands a node, splits it, and moves both halves to smaller blocks
+	if n := compressedIn(a).longestNode; n > compress.MaxLen {
+		return copies * n
+	}
+	return 0
 }
 
 // usedBlock returns the prefix and the node in block r.
@@ -116,12 +142,15 @@ func copyNode(dstArena, srcArena *arena.Arena, r arena.Ref, prefix int) arena.Re
 
 // compressNode returns a new block for the plain node in block r, or 0 if compression saves nothing.
 func compressNode(a *arena.Arena, r arena.Ref, prefix int, force bool) arena.Ref {
+	plain := usedBlock(a, r, prefix)
+	if len(plain)-prefix > maxNodeSize(prefix) {
+		return 0
+	}
 	buf := scratchBuffers.Get().(*[]byte)
 	defer scratchBuffers.Put(buf)
-	plain := usedBlock(a, r, prefix)
 	block := append(append((*buf)[:0], plain[:prefix]...), make([]byte, nodeFrameOff)...)
 	form := zstdNode
-	block, shrinks := nodeDictionary.Compress(block, plain[prefix:])
+	block, shrinks := nodeDictionary.CompressLong(block, plain[prefix:])
 	if !shrinks {
 		if !force || len(plain) > entry.MaxFrameLen {
 			return 0
@@ -134,7 +163,7 @@ func compressNode(a *arena.Arena, r arena.Ref, prefix int, force bool) arena.Ref
 	}
 	n := node(block[prefix:])
 	binary.LittleEndian.PutUint32(n, uint32(form))
-	binary.LittleEndian.PutUint16(n[nodeFrameLenOff:], uint16(len(n)-nodeFrameOff))
+	binary.LittleEndian.PutUint32(n[nodeFrameLenOff:], uint32(len(n)-nodeFrameOff))
 	if prefix == masterSize {
 		binary.LittleEndian.PutUint16(n[nodeLiveOff:], uint16(node(plain[prefix:]).liveEntries()))
 	}
@@ -272,7 +301,7 @@ func (ch nodeChain) compressSome(policy NodePolicy, limit int) (tried int, more 
 		for ; left > policy.Depth && budget > 0; left-- {
 			c := ch.t.AtIndex(ch.a, [...]int{Head: left - 1, Tail: length - left}[end])
 			budget--
-			if n := ch.at(&c); n.form() == plainNode && n.size() <= compress.MaxLen {
+			if n := ch.at(&c); n.form() == plainNode && n.size() <= maxNodeSize(ch.prefix) {
 				budget -= skipsPerNode
 				tried += n.size()
 				ch.compress(&c, policy.Force)

@@ -229,6 +229,58 @@ func TestListCompressDepth(t *testing.T) {
 	wantInfo(t, c, "compressed_values", 0)
 }
 
+// Long elements and LSET both make nodes larger than any value that is compressed as a whole.
+func TestListCompressDepthWithLargeNodes(t *testing.T) {
+	skipIfEager(t)
+	c := start(t, "--list-compress-depth", "1").Client(t)
+	long := func(i int) string { return strings.Repeat(record(i), 100<<(i%3)) }
+	for i := range 10 {
+		c.Must(t, "RPUSH", "long", long(i))
+	}
+	wantInfo(t, c, "compressed_values", 8)
+	c.Must(t, "EVAL", "for i = 1, 2500 do redis.call('RPUSH', 'grown', 'pending') end", "0")
+	for i := 1000; i < 1100; i++ {
+		c.Must(t, "LSET", "grown", strconv.Itoa(i), record(i))
+	}
+	wantInfo(t, c, "compressed_values", 9)
+	digest := digestOf(t, c)
+	c.Must(t, "DEBUG", "RELOAD")
+	wantInfo(t, c, "compressed_values", 9)
+	if digestOf(t, c) != digest || string(c.Must(t, "LINDEX", "grown", "1099").Text) != record(1099) {
+		t.Error("the data has changed")
+	}
+	for i := range 10 {
+		if string(c.Must(t, "LPOP", "long").Text) != long(i) {
+			t.Errorf("element %d has changed", i)
+		}
+	}
+
+	c.Must(t, "EVAL", "for i = 1, 20 do redis.call('RPUSH', 'long', string.rep('x', 3e6)) end", "0")
+	c.Must(t, "CONFIG", "SET", "maxmemory", "20mb")
+	if reply, _ := c.Do("LRANGE", "long", "0", "-1"); !strings.Contains(string(reply.Text), "too much memory") {
+		t.Errorf("LRANGE: got %.40s", reply)
+	}
+}
+
+// A pop expands the next node, for which a full stripe has no room.
+func TestLargeNodesInAFullStripe(t *testing.T) {
+	skipIfEager(t)
+	c := start(t, append(clusterArgs(t), "--list-compress-depth", "1", "--stripe-max-size", "32mb")...).Client(t)
+	c.Must(t, "CLUSTER", "ADDSLOTSRANGE", "0", "16383") // the keys of a slot share a stripe
+	oracle.Eventually(t, "the cluster is up", func() bool {
+		return strings.Contains(c.Must(t, "CLUSTER", "INFO").String(), "cluster_state:ok")
+	})
+	const lists = 20
+	for i := range lists {
+		c.Must(t, "RPUSH", fmt.Sprint("{l}", i), "first", strings.Repeat("x", 4_000_000), "last")
+	}
+	for i := range lists {
+		if reply, err := c.Do("LPOP", fmt.Sprint("{l}", i)); err != nil {
+			t.Fatalf("LPOP %d: %s, %v", i, reply, err)
+		}
+	}
+}
+
 // startCompressed starts a server whose values are compressed after the commands, and stay plain once they are expanded.
 func startCompressed(t *testing.T, commands ...[]string) *oracle.Client {
 	skipIfEager(t)

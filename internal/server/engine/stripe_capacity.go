@@ -7,6 +7,7 @@ import (
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/storage/entry"
+	"vermilion/internal/types"
 )
 
 // A stripe of the keyspace can fill up before maxmemory is reached: it holds at most stripe-max-size bytes (32 GiB by
@@ -73,6 +74,9 @@ func (l *Loop) RefuseIfStripeFull(s *Session, c *command.Ctx, row *cmdtable.Row)
 	for _, k := range c.Keys {
 		a := c.DB.Arena(k)
 		if (grows && !a.CanAlloc(size)) || ((writes || size >= largeRequestBytes) && !a.CanAllocFromReserve(size)) {
+			return command.ErrOOM
+		}
+		if writes && row.Cats&cmdtable.CatList != 0 && !a.CanAllocFromReserve(size+types.ListExpansion(a)) {
 			return command.ErrOOM
 		}
 	}

@@ -131,6 +131,23 @@ func TestLengths(t *testing.T) {
 	}
 }
 
+func TestLongValues(t *testing.T) {
+	d, random := Untrained(), make([]byte, MaxLen+100)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(random)
+	text := bytes.Repeat([]byte("abc"), MaxLen)
+	for i, value := range [][]byte{
+		text[:MaxLen], text[:MaxLen+1], text, slices.Concat(random, text), slices.Concat(text, random),
+	} {
+		frame, ok := d.CompressLong([]byte("x"), value)
+		if !ok || Len(frame[1:]) != len(value) || string(d.Decompress([]byte("y"), frame[1:])) != "y"+string(value) {
+			t.Errorf("value %d: compressed is %v, or it has changed", i, ok)
+		}
+	}
+	if frame, ok := d.CompressLong([]byte("x"), random); ok || string(frame) != "x" {
+		t.Errorf("random bytes have a frame of %d bytes", len(frame))
+	}
+}
+
 // Whatever the samples are, training ends with a dictionary of bounded size that can be used on any value.
 func TestTrainingOnAnything(t *testing.T) {
 	for seed := range campaign.Seeds(t, 100) {

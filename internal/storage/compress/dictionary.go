@@ -108,6 +108,9 @@ func (d *Dictionary) Compress(dst, value []byte) ([]byte, bool) {
 // Decompress appends the value that frame holds to dst, and may overwrite the rest of dst's capacity. It does not
 // allocate if dst has room for [Len] bytes; see also [DecoderSlack]. It panics if frame was not made by d.
 func (d *Dictionary) Decompress(dst, frame []byte) []byte {
+	if Len(frame) > MaxLen {
+		return d.decompressLong(dst, frame)
+	}
 	dst, err := d.decompress(dst, frame)
 	if err != nil {
 		panic(fmt.Errorf("decompressing a value of %d bytes: %w", Len(frame), err))
