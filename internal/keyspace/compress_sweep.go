@@ -20,6 +20,8 @@ const (
 	roundDivisor  = 50
 	maxWorkFactor = 8
 	minGrowth     = 16 << 10 // in bytes; so that memory is not measured after every command
+	// maxVisits is the number of keys that the sweep passes after one batch of commands. That takes about 10 ms.
+	maxVisits = 64 << 10
 )
 
 // sweep is the state that all workers share. Each stripe has its own position.
@@ -58,7 +60,7 @@ func (s *Space) recordSweep(step work, finishesStripe bool) {
 	}
 	live, mark := s.LiveMemory(), c.codec.Load().mark
 	switch {
-	case sw.saved > 2*live/roundDivisor:
+	case savesMuch(sw.saved, live):
 		sw.level.Store(0)
 	case mark == sw.mark && sw.began != 0 && !c.awaitsDictionary():
 		sw.level.Store(sw.began)
@@ -112,7 +114,8 @@ type sweeper struct {
 
 // CatchUpCompression compresses values of any idle time while spareMemory returns less than 0. The work is in
 // proportion to allocated, the bytes that the last commands have added. isReplay says that they could not have been
-// refused, so a missing dictionary is worth a wait. w must be inside the gate, and hold no stripe locks.
+// refused, so a missing dictionary is worth a wait. Work beyond maxVisits is left to the next calls. w must be inside
+// the gate, and hold no stripe locks.
 func (w *Worker) CatchUpCompression(allocated int64, isReplay bool, spareMemory func() int64) {
 	c, s := &w.compression.sweeper, w.s
 	c.growth = max(c.growth+allocated, 0)
@@ -125,17 +128,43 @@ func (w *Worker) CatchUpCompression(allocated int64, isReplay bool, spareMemory 
 		return
 	}
 	// Two rounds' worth of steps include one whole round that begins after the writes, and so may allow eviction.
-	rounds := min(growth*roundDivisor/float64(max(s.LiveMemory(), 1)), 2)
-	visits, bytes := rounds*float64(countKeys(s.dbs)+int64(len(s.stripes))), growth*maxWorkFactor
-	for visits > 0 && bytes > 0 && spareMemory() < 0 {
+	live, perRound := float64(max(s.LiveMemory(), 1)), float64(countKeys(s.dbs)+int64(len(s.stripes)))
+	visits := min(growth*roundDivisor/live, 2) * perRound
+	var done work
+	for float64(done.visited) < visits && float64(done.tried) < growth*maxWorkFactor {
+		spare := spareMemory()
+		if spare >= 0 {
+			return
+		}
+		if done.visited >= maxVisits && !s.outrunsSweep(spare) {
+			share := float64(done.visited) / perRound
+			c.growth = int64((visits/perRound - share) * live / roundDivisor)
+			// The round will end late, so judge it by this part. Otherwise keys would be evicted for plain values.
+			if savesMuch(int64(float64(done.saved)/share), int64(live)) {
+				s.compression.sweep.distrust()
+			}
+			return
+		}
 		if isReplay {
 			w.awaitDictionary()
 		}
 		step := w.sweepStep()
-		visits -= float64(step.visited)
-		bytes -= float64(step.tried)
+		done.visited += step.visited
+		done.tried += step.tried
+		done.saved += step.saved
 	}
 }
+
+// outrunsSweep reports whether writes have gone so far beyond maxmemory that they must wait for the sweep. Until it has
+// finished, they are not refused and nothing is evicted, so nothing else would stop them.
+func (s *Space) outrunsSweep(spareMemory int64) bool {
+	limit := int64(s.cfg.Maxmemory)
+	excess := -spareMemory - limit/ReserveDivisor
+	return limit != 0 && excess > 3*(limit/roundDivisor) && s.CanCompressMore()
+}
+
+// savesMuch reports whether a round that saves that many of the live bytes shows that more is left to compress.
+func savesMuch(saved, live int64) bool { return saved > 2*live/roundDivisor }
 
 // sweepStep advances the sweep in the next stripe that has not finished the round.
 func (w *Worker) sweepStep() work {
