@@ -27,7 +27,7 @@ type compression struct {
 	ofNodes   bool // on, or list-compress-depth is set
 
 	codec       atomic.Pointer[codec]
-	training    sync.Mutex   // held while a dictionary is trained; no other lock is taken under it
+	training    sync.Mutex   // held while a dictionary is trained; only leaf locks are taken under it
 	trainingDue atomic.Bool  // a command has found that the trainer has enough samples
 	reconsider  atomic.Bool  // the configuration has changed, so the background goroutine must not rest
 	inUse       atomic.Int64 // number of dictionaries that values used when they were last counted
@@ -160,7 +160,9 @@ func (c *compression) train(resampled *compress.Trainer) {
 	default:
 		next.trained = append(slices.Clip(old.trained), next.dictionary)
 	}
-	c.codec.CompareAndSwap(old, &next)
+	if c.codec.CompareAndSwap(old, &next) {
+		c.sweep.distrust() // it has judged the values by the old dictionary
+	}
 }
 
 // awaitTraining returns when no goroutine is training.

@@ -29,6 +29,8 @@ type sweep struct {
 	rounds atomic.Int64 // the completed ones
 	// level is the live memory in bytes at which little was left to compress, or 0 if that is unknown.
 	level atomic.Int64
+	// reviewed is set once training has found no better dictionary for the data that has filled the memory.
+	reviewed atomic.Bool
 
 	mu       sync.Mutex // leaf lock for the current round
 	finished int        // stripes
@@ -42,6 +44,7 @@ func (sw *sweep) distrust() {
 	sw.mu.Lock()
 	defer sw.mu.Unlock()
 	sw.level.Store(0)
+	sw.reviewed.Store(false)
 	sw.began = 0
 }
 
@@ -77,8 +80,13 @@ func (s *Space) CanCompressMore() bool {
 	if !s.compression.on || s.compression.eager {
 		return false
 	}
+	return !s.isSwept() || !s.compression.sweep.reviewed.Load()
+}
+
+// isSwept reports whether little is left to compress with the current dictionary.
+func (s *Space) isSwept() bool {
 	live := s.LiveMemory()
-	return live-s.compression.sweep.level.Load() > 3*live/roundDivisor
+	return live-s.compression.sweep.level.Load() <= 3*live/roundDivisor
 }
 
 // CompressToFit compresses values until excessBytes returns 0 or less, and reports whether it has. It also reports true
@@ -91,7 +99,9 @@ func (s *Space) CompressToFit(w *Worker, excessBytes func() int64) bool {
 			return true
 		}
 		w.awaitDictionary()
-		if w.sweepStep().saved <= 0 && excess <= int64(s.cfg.Maxmemory/roundDivisor) {
+		if s.isSwept() {
+			w.reviewDictionary()
+		} else if w.sweepStep().saved <= 0 && excess <= int64(s.cfg.Maxmemory/roundDivisor) {
 			return true
 		}
 	}
@@ -204,6 +214,18 @@ func (w *Worker) awaitDictionary() {
 		w.train(w.resample())
 	}
 	w.s.compression.awaitTraining()
+}
+
+// reviewDictionary trains once more before eviction begins, because a new kind of value may have filled the memory
+// while the trainer was pausing. A cache that stays full does not pay for that again.
+func (w *Worker) reviewDictionary() {
+	c := &w.s.compression
+	if c.sweep.reviewed.Load() { // by another worker
+		return
+	}
+	mark := c.codec.Load().mark
+	w.train(w.resample())
+	c.sweep.reviewed.Store(c.codec.Load().mark == mark)
 }
 
 // train trains a dictionary, or waits until another goroutine has. w must be inside the gate.
