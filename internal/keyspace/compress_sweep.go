@@ -124,8 +124,8 @@ type sweeper struct {
 
 // CatchUpCompression compresses values of any idle time while spareMemory returns less than 0. The work is in
 // proportion to allocated, the bytes that the last commands have added. isReplay says that they could not have been
-// refused, so a missing dictionary is worth a wait. Work beyond maxVisits is left to the next calls. w must be inside
-// the gate, and hold no stripe locks.
+// refused, so a missing dictionary is worth a wait, and so is all the work. Otherwise work beyond maxVisits is left to
+// the next calls. w must be inside the gate, and hold no stripe locks.
 func (w *Worker) CatchUpCompression(allocated int64, isReplay bool, spareMemory func() int64) {
 	c, s := &w.compression.sweeper, w.s
 	c.growth = max(c.growth+allocated, 0)
@@ -146,7 +146,7 @@ func (w *Worker) CatchUpCompression(allocated int64, isReplay bool, spareMemory 
 		if spare >= 0 {
 			return
 		}
-		if done.visited >= maxVisits && !s.outrunsSweep(spare) {
+		if done.visited >= maxVisits && !isReplay && !s.outrunsSweep(spare) {
 			share := float64(done.visited) / perRound
 			c.growth = int64((visits/perRound - share) * live / roundDivisor)
 			// The round will end late, so judge it by this part. Otherwise keys would be evicted for plain values.

@@ -128,10 +128,12 @@ func digestOf(t *testing.T, c *oracle.Client) string {
 func (d dataset) checkFits(t *testing.T, s *oracle.Server, digest string) {
 	t.Helper()
 	c := s.Client(t)
-	used := c.InfoInt(t, "used_memory") - c.InfoInt(t, "mem_not_counted_for_evict")
-	if used > d.maxmemory {
-		t.Errorf("%d bytes are used, and maxmemory is %d", used, d.maxmemory)
-	}
+	var used int64
+	// A write spends only a short time on freeing memory, and leaves the rest to the cron.
+	oracle.Eventually(t, "the server is within maxmemory", func() bool {
+		used = c.InfoInt(t, "used_memory") - c.InfoInt(t, "mem_not_counted_for_evict")
+		return used <= d.maxmemory
+	})
 	const notCounted = 16 << 20 // encoders and samples, which cause no evictions
 	if peak := c.InfoInt(t, "used_memory_peak"); peak > d.maxmemory+notCounted {
 		t.Errorf("%d bytes were used at the peak, and maxmemory is %d", peak, d.maxmemory)
