@@ -78,6 +78,26 @@ func TestAllNodes(t *testing.T) {
 	p.checkViewports("clients-missing")
 }
 
+// A node that the user selects during a discovery stays selected. Otherwise the next change would go to all nodes.
+func TestSelectionOutlastsDiscovery(t *testing.T) {
+	t.Parallel()
+	p := open(t, serve(t), "#/slowlog")
+	p.sees("Threshold")
+	got := p.eval(`import(new URL('views/nodes.js', document.querySelector('script').src)).then(async ({ Nodes }) => {
+		const nodes = new Nodes({ may: () => true, app: { session: { server: 'a' } } }, () => {});
+		nodes.group = { refresh: async () => [{ name: 'a', host: 'a' }, { name: 'b', host: 'b' }] };
+		await nodes.refresh();
+		nodes.refreshedAt = -Infinity;
+		const discovery = nodes.refresh();
+		nodes.selector.value = 'b';
+		await discovery;
+		return nodes.selected.map(({ name }) => name).join();
+	})`)
+	if got != "b" {
+		t.Errorf("the selected nodes are %q, want b", got)
+	}
+}
+
 // A master and its replicas are shown together, whichever of them the console was started with.
 func TestReplicaClients(t *testing.T) {
 	t.Parallel()

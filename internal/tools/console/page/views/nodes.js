@@ -37,8 +37,8 @@ export class Nodes {
 			return;
 		}
 		this.refreshedAt = performance.now();
-		const before = this.selector.value;
 		const servers = await this.group.refresh();
+		const before = this.selector.value; // only now, because the user may have chosen during the discovery
 		this.all = servers.map(({ name, host, isConfigured }) => ({ name, host: isConfigured ? '' : host }));
 		const names = this.all.map(({ name }) => h('option', name));
 		this.selector.replaceChildren(h('option', { value: '' }, `All ${count(names.length)} nodes`), ...names);
