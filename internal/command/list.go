@@ -282,7 +282,11 @@ func (c *Ctx) listElementsRemoved(i int, l types.List, event string, n int) {
 }
 
 func lrem(c *Ctx) {
-	count, ok := c.countArg(2)
+	parseCount := (*Ctx).countArg
+	if c.MustObey { // Redis 7.0 also accepts the smallest integer, and then removes all matches
+		parseCount = (*Ctx).IntArg
+	}
+	count, ok := parseCount(c, 2)
 	if !ok {
 		return
 	}

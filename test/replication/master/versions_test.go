@@ -62,6 +62,18 @@ func TestVersions(t *testing.T) {
 	}
 }
 
+// Redis 7.0 accepts and propagates a count that later versions refuse.
+func TestLREMWithSmallestCountFromRedis7(t *testing.T) {
+	t.Parallel()
+	master := start(t, oracle.Named(t, oracletest.Redis7), "--repl-diskless-sync-delay", "0")
+	m, r := master.Client(t), start(t, oracle.Ours(t)).Client(t)
+	r.Must(t, append([]string{"REPLICAOF"}, strings.Fields(master.HostPort())...)...)
+	oracle.Eventually(t, "that the link is up", func() bool { return r.Info(t, "master_link_status") == "up" })
+	m.Must(t, "RPUSH", "list", "a", "b", "a")
+	m.Must(t, "LREM", "list", "-9223372036854775808", "a")
+	sameData(t, m, r)
+}
+
 // TestDowngrade saves data of all types in each RDB version, and loads the file with the matching server. If a version
 // cannot represent a value, the save fails and the log names the key.
 func TestDowngrade(t *testing.T) {
