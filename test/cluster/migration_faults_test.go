@@ -193,6 +193,11 @@ func TestAtomicMigrationWithFaults(t *testing.T) {
 	}
 	ours := oracle.Ours(t)
 	masters := []*node{start(t, ours), start(t, ours), start(t, ours)}
+	for _, n := range masters {
+		// With everysec, a node whose disk is busy replies before it has written, so killing it can lose writes.
+		n.c.Must(t, "CONFIG", "SET", "appendfsync", "no")
+		n.args = append(n.args, "--appendfsync", "no")
+	}
 	join(t, masters, nil)
 	restart := func(n *node) {
 		n.kill(t)

@@ -33,6 +33,11 @@ func TestBackupAndRestore(t *testing.T) {
 	for _, argv := range sampleData {
 		g.Must(t, argv...)
 	}
+	reader := n.Client(t)
+	reader.Must(t, "READONLY")
+	oracle.Eventually(t, "the follower has the library, which no digest covers", func() bool {
+		return len(reader.Must(t, "FUNCTION", "LIST").Elems) == 1
+	})
 	g.AwaitSameDigest(t)
 	n.Client(t).Must(t, "BACKUP", "SEAL")
 	n.Client(t).AwaitAccepted(t, notYet, "BGSAVE")
