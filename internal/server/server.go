@@ -182,6 +182,7 @@ func (srv *Server) startLoops() (err error) {
 		Mark:         srv.Cfg.SocketMarkId,
 		Accept:       srv.Ports.Admit,
 		PausedEOF:    srv.EndWaitAtEOF,
+		PausedInput:  srv.LimitPausedInput,
 		AcceptFailed: func(_ *netpoll.Listener, err error) {
 			srv.Log.Warningf("Error accepting a client connection: %v", err)
 		},

@@ -265,6 +265,9 @@ func TestHangupBehindAPipelineSwallowsNoJobs(t *testing.T) {
 			awaitBlocked(t, admin, i+1)
 			send(t, c, "ECHO "+large)
 		}
+		for range 25 {
+			send(t, gone, "ECHO "+large)
+		}
 		gone.Conn.Close()
 		awaitBlocked(t, admin, 1)
 		oracle.Eventually(t, "the input to count as memory", func() bool {
@@ -277,6 +280,22 @@ func TestHangupBehindAPipelineSwallowsNoJobs(t *testing.T) {
 	}
 }
 
+func TestPipelineBehindABlockedCommandIsLimited(t *testing.T) {
+	t.Parallel()
+	_, leader, follower := startSteady(t, grouptest.Options{Args: []string{"--client-query-buffer-limit", "1mb"}})
+	admin := leader.Client(t)
+	for i, address := range []string{leader.Addr, follower.ProxyAddr} {
+		c := dial(t, address)
+		send(t, c, "BLPOP jobs 0")
+		awaitBlocked(t, admin, 1)
+		go c.Conn.Write(bytes.Repeat([]byte("PING\r\n"), 300_000))
+		awaitBlocked(t, admin, 0)
+		if got := admin.Info(t, "client_query_buffer_limit_disconnections"); got != strconv.Itoa(i+1) {
+			t.Errorf("%s disconnections are counted, want %d", got, i+1)
+		}
+	}
+}
+
 func TestClientsShareOneLink(t *testing.T) {
 	t.Parallel()
 	g, _, follower := startSteady(t, grouptest.Options{Relayed: true})
@@ -286,8 +305,8 @@ func TestClientsShareOneLink(t *testing.T) {
 	for range 20 {
 		send(t, slow, "GET large")
 	}
-	send(t, blocked, "BLPOP empty 0")
-	go blocked.Send("ECHO", strings.Repeat("x", 20<<20))
+	send(t, blocked, "WAIT 9 0")
+	go blocked.Send("ECHO", strings.Repeat("x", 1<<20))
 
 	g.RefuseNewConnections()
 	defer g.Heal()

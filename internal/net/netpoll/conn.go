@@ -41,8 +41,6 @@ type Conn struct {
 	want  int // total input length that the handler needs; set by Want for the next read
 	seen  int // see InputSeen
 
-	pausedLimit int // see PauseAndBuffer; 0 at all other times
-
 	releaseInput func() // releases the input buffer if the handler supplied it; see UseReceiveBuffer
 
 	// The output of this turn is a linked list of byte ranges in the loop's shared buffers. backlog holds the unsent
@@ -58,6 +56,7 @@ type Conn struct {
 	closed       bool  // no more input or output; Handler.Closed will be called
 	finishing    bool  // set by CloseAfterReply: no more input, close when all output is written
 	paused       bool
+	buffering    bool // the pause is that of PauseAndBuffer
 	ignoreHangup bool // see IgnoreHangup
 	dirty        bool // has output to send, and is listed in loop.dirty
 	resumed      bool // has input due for delivery, and is listed in loop.resumed or loop.deferred
@@ -187,11 +186,18 @@ func (c *Conn) PauseRead() {
 	}
 }
 
-// PauseAndBuffer is like PauseRead, but the connection goes on reading until it has buffered about limit bytes. It is
-// for a pause that may have no end, because the peer's FIN cannot overtake input for which the socket has no room.
-func (c *Conn) PauseAndBuffer(limit int) {
-	c.pausedLimit = limit
+// PauseAndBuffer is like PauseRead, but the connection goes on reading. It is for a pause that may have no end, because
+// the peer's FIN cannot overtake input for which the socket has no room. Options.PausedInput must limit the input.
+func (c *Conn) PauseAndBuffer() {
+	c.buffering = true
 	c.PauseRead()
+}
+
+// reportInput calls Options.PausedInput if PauseAndBuffer is in force.
+func (c *Conn) reportInput() {
+	if c.buffering {
+		c.loop.poll.opts.PausedInput(c)
+	}
 }
 
 // ReadAheadLen returns the number of buffered input bytes that InputCap does not cover.
@@ -208,8 +214,7 @@ func (c *Conn) ResumeRead() {
 		c.loop.resumed = append(c.loop.resumed, c)
 	}
 	if c.paused {
-		c.paused, c.ignoreHangup = false, false
-		c.pausedLimit = 0
+		c.paused, c.buffering, c.ignoreHangup = false, false, false
 		c.link.updateReading()
 	}
 }

@@ -284,7 +284,7 @@ func (f *fdConn) handleEvents(ev uint32) {
 		f.Close(f.socketError())
 	case f.unhandled&unix.EPOLLRDHUP != 0 && !f.finishing:
 		f.hangUp()
-	case f.pausedLimit != 0 && !f.finishing:
+	case f.buffering && !f.finishing:
 		f.readPaused()
 	}
 }
@@ -292,9 +292,6 @@ func (f *fdConn) handleEvents(ev uint32) {
 // readPaused reads from the socket once for Conn.PauseAndBuffer. It leaves EPOLLIN unhandled, so that read delivers the
 // input after the pause.
 func (f *fdConn) readPaused() {
-	if f.readAheadLen() >= f.pausedLimit {
-		return
-	}
 	buf := f.loop.shared
 	n, _ := f.readSocket(buf) // epoll reports a hangup or an error too
 	f.loop.count.Reads++
@@ -307,6 +304,7 @@ func (f *fdConn) readPaused() {
 	}
 	f.readAhead.Append(buf[:n])
 	f.requeue()
+	f.reportInput()
 }
 
 func (f *fdConn) readAheadLen() int {

@@ -221,18 +221,20 @@ func (s *stream) take(p []byte) {
 		l.replaceInput(c, unread, len(unread)+max(len(unread), len(p)))
 	}
 	c.input = append(c.input, p...)
-	if !c.paused {
-		l.deliver(c, c.input[c.off:], true)
+	if c.paused {
+		c.reportInput()
+		return
 	}
+	l.deliver(c, c.input[c.off:], true)
 }
 
 // updateReading lets the reader continue if the handler accepts input. The reader also continues on a paused
-// connection, so that it can detect EOF, but only until pausedMax or Conn.pausedLimit bytes are unconsumed.
+// connection, so that it can detect EOF, but only until pausedMax bytes are unconsumed (see Conn.PauseAndBuffer).
 func (s *stream) updateReading() {
 	if s.sawEOF || (s.paused && s.hungUp()) {
 		s.loop.Post(s.handleHangup)
 	}
-	if s.granted || !s.started || s.Closing() || (s.paused && s.InputLen() >= max(pausedMax, s.pausedLimit)) {
+	if s.granted || !s.started || s.Closing() || (s.paused && !s.buffering && s.InputLen() >= pausedMax) {
 		return
 	}
 	s.granted = true

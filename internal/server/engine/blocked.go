@@ -111,14 +111,11 @@ func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 	s.Loop.addTimeout(b)
 	if n == 0 {
 		s.Conn.PauseRead()
-	} else { // half of the limit, so that the buffered input does not get the client disconnected
-		s.Conn.PauseAndBuffer(min(maxInputBehindBlocked, s.Loop.Engine.Cfg.ClientQueryBufferLimit/2))
+	} else { // a hangup that is not seen would cost an element
+		s.Conn.PauseAndBuffer()
 	}
 	s.Parser.Reset() // any partly parsed later command will be parsed again
 }
-
-// maxInputBehindBlocked is how much input is read behind a command that waits for keys, in order to see a hangup.
-const maxInputBehindBlocked = 16 << 20
 
 // reserve prepares b.text and b.args for a copy of the command, and sets b.bytes. b.text must not grow afterwards,
 // because the earlier copies would keep each outgrown array alive.
@@ -334,6 +331,20 @@ func (e *Engine) EndWaitAtEOF(c *netpoll.Conn) {
 		if b := s.Blocked; b != nil && len(b.Keys) != 0 && !l.cancelBlocked(b) {
 			l.DrainMailbox() // the reply was mailed under the locks of the keys
 		}
+	})
+}
+
+// LimitPausedInput implements netpoll.Options.PausedInput. It charges the client for the input behind its blocked
+// command, and enforces client-query-buffer-limit.
+func (e *Engine) LimitPausedInput(c *netpoll.Conn) {
+	s := c.UserData.(*Session)
+	s.Loop.runInGate(func() {
+		if s.overInputLimit(c.InputLen() + c.ReadAheadLen()) {
+			return
+		}
+		s.Buffers.InputCap = c.InputCap()
+		s.Buffers.readAhead = c.ReadAheadLen()
+		s.CountMemory()
 	})
 }
 
