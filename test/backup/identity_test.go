@@ -222,14 +222,19 @@ func TestRepairReachesBackup(t *testing.T) {
 	})
 	g.Must(t, "SET", "balance", "right")
 	check(t, g.Verify())
-	faulty := g.AwaitHealthy(t)
-	faulty.Client(t).Must(t, "DEBUG", "DIVERGE", "balance", "mistaken")
-	r.follow(faulty.Addr)
+	plant := func(nodes []*grouptest.Node, value string) {
+		for _, n := range nodes {
+			n.Client(t).Must(t, "DEBUG", "DIVERGE", "balance", value)
+		}
+	}
+	plant(g.Nodes, "mistaken") // so that the base has it, whichever node leads
+	r.follow(g.AwaitHealthy(t).Addr)
 	r.awaitBase(1)
 	check(t, v.restore(r))
-	if string(v.c.Must(t, "GET", "balance").Text) != "mistaken" {
-		t.Skip("an unplanned election has kept the wrong value out of the backup")
+	if got := string(v.c.Must(t, "GET", "balance").Text); got != "mistaken" {
+		t.Fatalf("the first base has %q", got)
 	}
+	plant(g.Others(g.AwaitHealthy(t)), "right")
 
 	oracle.Eventually(t, "that all nodes agree", func() bool {
 		verdicts, err := g.AwaitLeader(t).Verdicts() // it may have stepped down
