@@ -53,7 +53,17 @@ func TestRestoredIndexEvictsNothing(t *testing.T) {
 	wantRefusalWith(t, restore(v.Addr), "nothing was written")
 	wantInfo(t, v.Server, "evicted_keys", "0")
 
-	// The guard acts alike under any policy. With eviction, a busy machine could let the indexing outrun it.
+	// The estimate is far too low if the documents in the backup are smaller than the live ones.
+	small := newScript(t, format.Single)
+	var commands []string
+	for i := range 1000 {
+		commands = append(commands, fmt.Sprint("HSET d:", i, " t word"))
+	}
+	small.log(format.Single, 1, append(commands, "FT.CREATE i PREFIX 1 d: SCHEMA t TEXT SORTABLE")...)
+	_, err = small.do("restore", "--on-conflict", "keep", "--target", v.Addr)
+	wantRefusalWith(t, err, "could evict keys")
+	wantInfo(t, v.Server, "evicted_keys", "0")
+
 	v.c.Must(t, "CONFIG", "SET", "maxmemory", "1gb")
 	shrink := func() { limit("noeviction") }
 	wantRefusalWith(t, restore(interceptingRelay(t, v.Addr, "SETNAME", shrink)), "dropped the new search index")

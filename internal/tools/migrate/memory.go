@@ -13,6 +13,9 @@ import (
 
 const memoryAdvice = "raise maxmemory, restore fewer keys, or pass --allow-eviction"
 
+// worstExpansion is the most bytes of memory that a load expects for one byte of data, as a value or in an index.
+const worstExpansion = 32
+
 // A memoryGuard stops a load before the target evicts keys. The first check is only an estimate, and the target's
 // clients keep writing, so it looks again before each batch.
 type memoryGuard struct {
@@ -25,11 +28,11 @@ type demand struct {
 	written int64 // bytes of the RDB file
 	freed   int64 // bytes of memory in the values that are replaced
 	overlap int64 // the most that is written before the value that it replaces is freed
-	indexed int64 // bytes of memory that new search indexes need for the keys that the master has
+	indexes indexDemand
 }
 
 func (d demand) plus(written, freed int64) demand {
-	return demand{d.written + written, d.freed + freed, max(d.overlap, min(written, freed)), d.indexed}
+	return demand{d.written + written, d.freed + freed, max(d.overlap, min(written, freed)), d.indexes}
 }
 
 // memoryUsage returns the bytes that keys take in the target, as far as it tells.
@@ -57,7 +60,8 @@ func checkMemory(to *client, demands map[string]demand, expansion float64, r *re
 		}
 		d := demands[host]
 		needed := max(int64(float64(d.written)*expansion)-d.freed, 0) + d.overlap
-		withIndexes := d.indexed + max(needed, min(d.indexed, maxIndexReserve)) // the keys follow the indexing
+		indexed := d.indexes.expected
+		withIndexes := indexed + max(needed, min(indexed, maxIndexReserve)) // the keys follow the indexing
 		switch free, known := freeMemory(info); {
 		case !known:
 		case needed > free:
@@ -66,12 +70,20 @@ func checkMemory(to *client, demands map[string]demand, expansion float64, r *re
 		case withIndexes > free:
 			r.problem("with the search indexes, the restore needs about %d kB in %s, which has %d kB left; "+
 				indexAdvice, withIndexes/1000, host, free/1000)
+		case evicts(info) && (d.indexes.isUnknown || d.indexes.worst > free):
+			r.problem("%s could evict keys while it adds those that it has to the search indexes; "+
+				"set its maxmemory-policy to noeviction for the restore, "+indexAdvice, host)
 		}
 		if info.Int("maxmemory") > 0 {
 			guard = &memoryGuard{expansion: max(expansion, 1)} // a single batch may not shrink
 		}
 	}
 	return guard, nil
+}
+
+// evicts reports whether a server evicts keys when it is full, according to INFO memory.
+func evicts(info remote.Fields) bool {
+	return info.Int("maxmemory") > 0 && info["maxmemory_policy"] != "noeviction"
 }
 
 // freeMemory returns how many more bytes a server can use, according to INFO memory.
@@ -98,7 +110,7 @@ func (g *memoryGuard) send(to *client, db int, requests ...*request) error {
 		}
 		// The commands also pass through buffers. Small collections can be many times larger than expected, if the
 		// target does not keep them in listpacks.
-		const buffers, worstExpansion = 2, 32
+		const buffers = 2
 		needed := float64(sizes[host])*(g.expansion+buffers) + worstExpansion*float64(min(sizes[host], keyBatchBytes))
 		if free, known := freeMemory(info); known && int64(needed) > free {
 			return fmt.Errorf("stopped because %s is about to evict keys or refuse writes; "+memoryAdvice, host)

@@ -12,8 +12,9 @@ import (
 )
 
 // A new search index also covers the keys that the target already has. The target indexes those in the background, and
-// evicts keys if it runs out of memory. Nothing slows that down, so the load estimates the memory first, then watches
-// the indexing, and drops the index while a reserve is left.
+// evicts keys if it runs out of memory. Nothing slows that down, and the load may stall while it watches. A target that
+// evicts must therefore have room for the worst case beforehand. For the others, an estimate is enough. Because their
+// clients need memory too, the load then watches the indexing, and drops the index while a reserve is left.
 
 const (
 	// maxIndexReserve is the most memory that must stay free during the indexing, in bytes. Up to that, the reserve is
@@ -52,12 +53,18 @@ func (ix newIndex) hasPrefixOf(key string) bool {
 	return len(ix.Prefixes) == 0 || slices.ContainsFunc(ix.Prefixes, isPrefix)
 }
 
-// estimate returns the bytes that the index needs for those of the keys that it covers. Its filter is ignored.
-func (ix newIndex) estimate(to *client, keys []string) (bytes int64, _ error) {
+// An indexDemand is the memory that new search indexes need for the keys that a master has.
+type indexDemand struct {
+	expected, worst int64 // in bytes
+	isUnknown       bool  // the user may not examine the keys
+}
+
+// add adds what an index needs for those of the keys that it covers. Its filter is ignored.
+func (d *indexDemand) add(to *client, ix newIndex, keys []string) error {
 	keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool { return !ix.hasPrefixOf(key) })
 	types, err := to.each(0, keys, func(key string) []string { return []string{"TYPE", key} })
 	if err != nil {
-		return 0, err
+		return err
 	}
 	var documents []string
 	for i, v := range types {
@@ -65,14 +72,22 @@ func (ix newIndex) estimate(to *client, keys []string) (bytes int64, _ error) {
 			documents = append(documents, keys[i])
 		}
 	}
-	if ix.size.Documents >= minMeasuredDocuments {
-		return int64(len(documents)) * ix.size.Bytes / ix.size.Documents, nil
-	}
-	usage, err := to.memoryUsage(0, documents) // an index is about as large as its documents
+	usage, err := to.memoryUsage(0, documents)
+	var size int64
 	for _, n := range usage {
-		bytes += n
+		size += n
 	}
-	return bytes, err
+	expected := size // an index is about as large as its documents
+	if ix.size.Documents >= minMeasuredDocuments {
+		expected = int64(len(documents)) * ix.size.Bytes / ix.size.Documents
+	}
+	d.expected += expected
+	d.worst += max(expected, worstExpansion*size)
+	d.isUnknown = d.isUnknown || slices.ContainsFunc(documents, func(key string) bool {
+		_, ok := usage[key]
+		return !ok
+	})
+	return err
 }
 
 // addIndexDemands adds what new indexes need for the keys that each master already has.
@@ -84,16 +99,15 @@ func (c *collisions) addIndexDemands(indexes []newIndex) error {
 		d := c.demands[host]
 		err := c.to.scanMaster(host, 0, "", func(keys []string) error {
 			for _, ix := range indexes {
-				bytes, err := ix.estimate(c.to, keys)
-				if err != nil {
+				if err := d.indexes.add(c.to, ix, keys); err != nil {
 					return err
 				}
-				d.indexed += bytes
 			}
 			return nil
 		})
 		if reply, ok := errors.AsType[remote.ReplyError](err); ok && reply.HasCode("NOPERM") {
 			c.report.once(c.report.notice, "cannot estimate the memory of the search indexes: %s", reply)
+			d.indexes.isUnknown = true
 		} else if err != nil {
 			return fmt.Errorf("looking for the documents in the target: %w", err)
 		}
