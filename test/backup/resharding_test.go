@@ -129,6 +129,16 @@ func TestLogsEndInMigration(t *testing.T) {
 			s.log("b", 10, "RESTORE "+x+" 0 1", "RESTORE "+y+" 0 1", "DEL "+y)
 			s.claim("b", 2, 99, last)
 		}, counters{x: 1}},
+		"the clock was set back before the slot moved": {func(s *script) {
+			s.log("a", 50)
+			s.claim("a", 1, 0, 99)
+			s.log("a", 51, "DEL "+x+" "+y)
+			s.claim("a", 1, 0, 98)
+			s.log("b", 10, "RESTORE "+x+" 0 1", "RESTORE "+y+" 0 1", "INCR "+x)
+			s.claim("b", 2, 99, last)
+			s.claim("b", 2, 100, last) // the slot is leaving again
+			s.log("b", 52)
+		}, counters{x: 2, y: 1}},
 		"the slot is divided": {func(s *script) {
 			imp := format.Import{Slots: format.SlotRanges{{99, 99}}, Source: idOf("a"), SourceStart: s.tips["a"].Offset}
 			s.log("a", 10, "DEL "+x)

@@ -29,6 +29,8 @@ type script struct {
 	start  time.Time
 	tips   map[string]format.Mark
 	claims map[string][]format.Claim
+
+	sequence int64 // of the last claim
 }
 
 // newScript returns a repository in which each shard has an empty base at second 0.
@@ -85,8 +87,9 @@ func (s *script) log(shard string, second int, commands ...string) {
 // claim records that a shard has a range of slots at the end of its log. Each claim of new slots needs a higher epoch.
 func (s *script) claim(shard string, epoch uint64, first, last int, imports ...format.Import) {
 	tip := s.tips[shard]
+	s.sequence++
 	s.claims[shard] = append(s.claims[shard], format.Claim{
-		Start: tip.Offset, End: tip.Offset, Period: format.Period{From: tip.Time, To: tip.Time},
+		Start: tip.Offset, End: tip.Offset, Period: format.Period{From: tip.Time, To: tip.Time}, Sequence: s.sequence,
 		Node: shard, Peers: []string{"a", "b"}, Epoch: epoch, Slots: format.SlotRanges{{first, last}}, Imports: imports,
 	})
 	s.log(shard, int(tip.Time.Sub(s.start).Seconds())+1)

@@ -97,6 +97,7 @@ type Archiver struct {
 	bases        *repository.Writer
 	spool        *spool
 	incarnations incarnations
+	sequence     sequencer
 	started      time.Time
 
 	baseTurns   chan struct{}                     // has an element for each base that is being transferred
@@ -140,6 +141,7 @@ func New(o Options) (*Archiver, error) {
 	if a.spool, err = openSpool(o); err != nil {
 		return nil, fmt.Errorf("cannot use the spool (see --spool): %w", err)
 	}
+	a.sequence.observe(a.spool.lastSequence())
 	return a, nil
 }
 

@@ -67,6 +67,7 @@ func (s *shard) askMember(c *remote.Conn, host string) (*status, error) {
 	}
 	node.claim.Start, node.claim.End = node.offset, node.offset
 	node.claim.From, node.claim.To = node.asked, node.asked
+	node.claim.Sequence = s.sequence.next(node.asked)
 	for _, other := range others {
 		node.noteMigration(other, after)
 	}
@@ -209,6 +210,7 @@ func (s *shard) leave(ctx context.Context) error {
 	}
 	t, now := s.tip, time.Now()
 	claim := repository.Claim{Start: t.Offset, End: t.Offset, Period: repository.Period{From: now, To: now}}
+	claim.Sequence = s.sequence.next(now)
 	o, err := s.spool.PutSegment(context.Background(), repository.Segment{
 		Shard: s.name, ID: t.ID, Start: t.Offset, End: t.Offset, DB: t.DB, EndDB: t.DB, From: now, To: now,
 		Unchanged: t.Offset - t.LastWrite, Tail: t.Tail, Claims: []repository.Claim{claim},
@@ -287,7 +289,7 @@ func (q *claimQueue) add(id string, claim repository.Claim, followsDirectly bool
 	if n := len(q.entries); n > 0 && followsDirectly {
 		last, extended := q.entries[n-1], queuedClaim{id, claim}
 		extended.Start, extended.From = last.Start, last.From
-		last.End, last.To = claim.End, claim.To
+		last.End, last.To, last.Sequence = claim.End, claim.To, claim.Sequence
 		if reflect.DeepEqual(last, extended) {
 			q.entries[n-1] = extended
 			return

@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"errors"
 	"log/slog"
 	"slices"
 	"strings"
@@ -52,4 +53,40 @@ func TestDepartedShardWaitsForNewOwner(t *testing.T) {
 	want(0, true)
 	claim("a", "a", [2]int{0, layout.Slots - 1})
 	want(0, false)
+}
+
+// The previous run had a clock that was ahead. The next one finds its numbers in the spool or in the repository.
+func TestSequenceOutlivesTheClock(t *testing.T) {
+	now := time.Now()
+	ahead := now.Add(time.Hour).UnixMilli()
+	options := Options{Store: store.NewDir(t.TempDir()), Spool: t.TempDir()}
+	start := func() *Archiver {
+		a, err := New(options)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return a
+	}
+	if err := start().spool.saveTip("a", tip{Sequence: ahead}); err != nil {
+		t.Fatal(err)
+	}
+	if got := start().sequence.next(now); got <= ahead {
+		t.Errorf("after the spool's %d comes %d", ahead, got)
+	}
+
+	writer := repository.NewWriter(options.Store)
+	base := repository.Base{Shard: "a", Position: repository.Position{ID: "a"}, Time: now}
+	segment := repository.Segment{Shard: "a", ID: "a", From: now, To: now, Claims: []repository.Claim{{Sequence: ahead}}}
+	_, baseErr := writer.PutBase(t.Context(), base, strings.NewReader("unread"))
+	_, segmentErr := writer.PutSegment(t.Context(), segment, nil)
+	options.Spool = t.TempDir()
+	a := start()
+	catalog, err := a.repo.Catalog(t.Context())
+	if err := errors.Join(baseErr, segmentErr, err); err != nil {
+		t.Fatal(err)
+	}
+	a.sequence.observeAll(t.Context(), catalog)
+	if got := a.sequence.next(now); got <= ahead {
+		t.Errorf("after the repository's %d comes %d", ahead, got)
+	}
 }

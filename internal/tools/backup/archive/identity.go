@@ -84,7 +84,10 @@ func (a *Archiver) join(ctx context.Context) error {
 	if a.hasJoined.Load() {
 		return nil
 	}
-	_, err := a.list(ctx)
+	catalog, err := a.list(ctx)
+	if err == nil {
+		a.sequence.observeAll(ctx, catalog)
+	}
 	return err
 }
 

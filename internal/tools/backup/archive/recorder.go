@@ -341,6 +341,9 @@ func (r *recorder) seal(data io.Reader) (deducted int64, err error) {
 	isFirst := true
 	for c := range r.unsealed {
 		c.Claims = s.claimsFor(c.Segment)
+		if n := len(c.Claims); n > 0 {
+			c.tip.Sequence = c.Claims[n-1].Sequence
+		}
 		o, err := s.spool.PutSegment(context.Background(), c.Segment, io.LimitReader(data, c.End-c.Start))
 		if err != nil {
 			return deducted, fmt.Errorf("write to the spool: %w", err)

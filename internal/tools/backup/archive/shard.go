@@ -301,7 +301,9 @@ func (s *shard) dialAfter(ctx context.Context, catalog *repository.Catalog) (*li
 		}
 		t, ok := catalog.Tip(ctx, id)
 		if ok && t.DB >= 0 && t.Shard == s.name && (id != s.tip.ID || t.Position.Offset > s.tip.Offset) {
-			l, err := s.dial(ctx, tip{t.Position, t.DB, t.Position.Offset, t.LastWrite, t.Tail})
+			l, err := s.dial(ctx, tip{
+				Position: t.Position, DB: t.DB, DBSince: t.Position.Offset, LastWrite: t.LastWrite, Tail: t.Tail,
+			})
 			if err != nil || l.from.ID != "" {
 				return l, err
 			}

@@ -94,6 +94,15 @@ func (s *spool) loadTip(shard string) (t tip) {
 	return t
 }
 
+// lastSequence returns the highest sequence number in the saved tips.
+func (s *spool) lastSequence() (last int64) {
+	tips, _ := os.ReadDir(filepath.Join(s.path, tipsDir))
+	for _, file := range tips {
+		last = max(last, s.loadTip(file.Name()).Sequence)
+	}
+	return last
+}
+
 // saveTip records that everything up to t is in the spool or in the repository.
 func (s *spool) saveTip(shard string, t tip) error { return s.save(tipsDir+"/"+shard, t) }
 

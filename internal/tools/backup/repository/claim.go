@@ -17,6 +17,9 @@ type Claim struct {
 	End    int64      `json:"end"`   // the last one
 	Period `json:"-"` // when it was asked first and last
 
+	// Sequence orders the last answer among those of all shards. Unlike the times, it grows if a clock is set back.
+	Sequence int64 `json:"sequence"`
+
 	Node       string     `json:"node"`                // the start of the master's node ID
 	Peers      []string   `json:"peers"`               // the same for the other masters that it could reach
 	Epoch      uint64     `json:"epoch"`               // its config epoch

@@ -22,7 +22,7 @@ import (
 //     through deletions, whichever way it is migrated.
 //  4. At the last claim of any shard that has it, or from both ends of a repository.Import; see migration.go.
 //
-// Times only say which of several true states is the most recent.
+// Times only choose the cuts. Sequence numbers say which of the claims before them is the most recent.
 
 // maxSkew is how much earlier than the others a shard's log may end without a warning.
 const maxSkew = 3 * time.Second
@@ -57,12 +57,9 @@ func (sh *shard) seek(when time.Time) error {
 	}
 }
 
-// stepBack moves to the previous claim, which is never dated after the current one, even if the clock was set back.
+// stepBack moves to the previous claim.
 func (sh *shard) stepBack() error {
 	claim, err, ok := sh.pull()
-	if sh.claim != nil && claim.To.After(sh.claim.To) {
-		claim.To = sh.claim.To
-	}
 	sh.claim = &claim
 	if !ok {
 		sh.claim = nil

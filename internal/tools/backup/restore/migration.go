@@ -167,7 +167,7 @@ func (s *selection) lookBack(shards []*shard, pending layout.SlotSet) error {
 // newest returns the shard whose current claim is the most recent, or nil if none has a claim left.
 func newest(shards []*shard) (best *shard) {
 	for _, sh := range shards {
-		if sh.claim != nil && (best == nil || sh.claim.To.After(best.claim.To)) {
+		if sh.claim != nil && (best == nil || sh.claim.Sequence > best.claim.Sequence) {
 			best = sh
 		}
 	}
