@@ -43,7 +43,11 @@ const (
 )
 
 // list returns the list in e, the non-nil entry of key k.
-func (c *Ctx) list(k keyspace.Key, e entry.Entry) types.List { return types.ListOf(c.DB.Arena(k), e) }
+func (c *Ctx) list(k keyspace.Key, e entry.Entry) types.List {
+	l := types.ListOf(c.DB.Arena(k), e)
+	l.Compact = c.Cfg.ListCompressDepth > 0 // the plain nodes are most of a short list
+	return l
+}
 
 // listToRead returns the list at c.Keys[0], which is nil if the key does not exist. ok is false after a WRONGTYPE
 // reply.

@@ -65,6 +65,9 @@ const (
 type List struct {
 	a *arena.Arena
 	e entry.Entry
+
+	// Compact makes blocks grow without spare capacity, which saves memory and costs more copying.
+	Compact bool
 }
 
 // listTree is the root block of a list that is stored as a tree of listpacks. Each listpack's weight in the tree is its
@@ -100,7 +103,7 @@ func NewList(a *arena.Arena) arena.Ref {
 }
 
 // ListOf returns a handle to the list stored in e, an entry in arena a.
-func ListOf(a *arena.Arena, e entry.Entry) List { return List{a, e} }
+func ListOf(a *arena.Arena, e entry.Entry) List { return List{a: a, e: e} }
 
 // IsNil reports whether the list does not exist.
 func (l List) IsNil() bool { return l.e.IsNil() }
@@ -316,7 +319,7 @@ func (l List) grow(s *listCursor, b []byte, size int, f ListFill) []byte {
 		return b
 	}
 	const short = 1 << 10
-	if size > short || s.t != nil {
+	if !l.Compact && (size > short || s.t != nil) {
 		size = max(size, min(size+size/8, f.bytes()))
 	}
 	old := l.ref(s)
@@ -423,7 +426,7 @@ func (l List) Push(end ListEnd, val []byte, f ListFill) {
 	s := l.end(end)
 	b := l.pack(&s)
 	if f.allows(b, len(val)) || listpack.IsEmpty(b) {
-		if size := listpack.InsertSize(b, val); s.t != nil && size > cap(b) {
+		if size := listpack.InsertSize(b, val); s.t != nil && size > cap(b) && !l.Compact {
 			b = l.grow(&s, b, max(size, min(size+min(size/3, maxEndGrowth), f.bytes())), f)
 		}
 		l.add(&s, b, end, val, f)

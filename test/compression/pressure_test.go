@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/internal/tools/remote"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
@@ -227,6 +228,26 @@ func TestListCompressDepth(t *testing.T) {
 	wantInfo(t, c, "compressed_values", 10-2*2)
 	c.Must(t, "DEL", "list0")
 	wantInfo(t, c, "compressed_values", 0)
+}
+
+// Lists of up to two nodes have nothing to compress, so only their spare capacity makes the difference.
+func TestShortListsAreNoLargerThanInRedis(t *testing.T) {
+	skipIfEager(t)
+	const records = 6000
+	growth := func(bin oracle.Binary, perKey int) int64 {
+		s := oracle.Start(t, bin, oracle.Options{Args: []string{"--list-compress-depth", "1"}})
+		c, list := s.Client(t), shapes[1]
+		list.perKey = perKey
+		before := c.InfoInt(t, "used_memory")
+		list.store(t, c, records)
+		return c.InfoInt(t, "used_memory") - before
+	}
+	for _, perKey := range []int{5, 8, 12, 15, 18} {
+		ours, theirs := growth(oracle.Ours(t), perKey), growth(oracle.Named(t, oracletest.Redis88), perKey)
+		if ours > theirs {
+			t.Errorf("lists of %d records take %d bytes, and %d in Redis", perKey, ours, theirs)
+		}
+	}
 }
 
 // Long elements and LSET both make nodes larger than any value that is compressed as a whole.
