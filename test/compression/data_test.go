@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"testing"
 
+	"vermilion/internal/tools/remote"
 	"vermilion/test/oracle"
 )
 
@@ -124,16 +125,22 @@ func digestOf(t *testing.T, c *oracle.Client) string {
 	return string(c.Must(t, "DEBUG", "DIGEST").Text)
 }
 
+// countedMemory returns the bytes that count toward maxmemory. It reads both fields from one reply, because encoders
+// and samples can add or release megabytes between two.
+func countedMemory(t *testing.T, c *oracle.Client) int64 {
+	t.Helper()
+	info := remote.ParseInfo(string(c.Must(t, "INFO", "memory").Text))
+	return info.Int("used_memory") - info.Int("mem_not_counted_for_evict")
+}
+
 // checkFits checks that a server has all data, that it is within maxmemory, and that it has never needed much more.
 func (d dataset) checkFits(t *testing.T, s *oracle.Server, digest string) {
 	t.Helper()
 	c := s.Client(t)
-	var used int64
-	// A write spends only a short time on freeing memory, and leaves the rest to the cron.
-	oracle.Eventually(t, "the server is within maxmemory", func() bool {
-		used = c.InfoInt(t, "used_memory") - c.InfoInt(t, "mem_not_counted_for_evict")
-		return used <= d.maxmemory
-	})
+	used := countedMemory(t, c)
+	if used > d.maxmemory {
+		t.Errorf("%d bytes are used, and maxmemory is %d", used, d.maxmemory)
+	}
 	const notCounted = 16 << 20 // encoders and samples, which cause no evictions
 	if peak := c.InfoInt(t, "used_memory_peak"); peak > d.maxmemory+notCounted {
 		t.Errorf("%d bytes were used at the peak, and maxmemory is %d", peak, d.maxmemory)

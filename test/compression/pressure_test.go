@@ -198,13 +198,9 @@ func TestCompressionPrecedesEviction(t *testing.T) {
 	c.Must(t, "SELECT", "1")
 	const records = 10_000
 	shapes[0].store(t, c, records)
-	counted := func() int64 {
-		info := remote.ParseInfo(string(c.Must(t, "INFO", "memory").Text))
-		return info.Int("used_memory") - info.Int("mem_not_counted_for_evict")
-	}
-	limit := counted() - records*recordSize/2
+	limit := countedMemory(t, c) - records*recordSize/2
 	c.Must(t, "CONFIG", "SET", "maxmemory", fmt.Sprint(limit))
-	oracle.Eventually(t, "the data fits", func() bool { return counted() <= limit })
+	oracle.Eventually(t, "the data fits", func() bool { return countedMemory(t, c) <= limit })
 	shapes[0].check(t, c, records)
 	c.Must(t, "CONFIG", "SET", "maxmemory", fmt.Sprint(limit-records*recordSize))
 	oracle.Eventually(t, "keys are evicted", func() bool { return c.InfoInt(t, "evicted_keys") > 0 })
@@ -477,7 +473,7 @@ func TestImportModeCompresses(t *testing.T) {
 		"--maxmemory-policy", "allkeys-lru").Client(t)
 	const records = 10_000
 	shapes[0].store(t, c, records)
-	used := c.InfoInt(t, "used_memory") - c.InfoInt(t, "mem_not_counted_for_evict")
+	used := countedMemory(t, c)
 	c.Must(t, "CONFIG", "SET", "maxmemory", fmt.Sprint(used-records*recordSize/2))
 	shapes[0].check(t, c, records)
 

@@ -35,7 +35,7 @@ func TestHotKeysInAFullCache(t *testing.T) {
 			c := start(t, "--value-compression", "yes", "--maxmemory-policy", policy).Client(t)
 			c.Must(t, "SET", "original", strings.Repeat("some text ", 1000))
 			restoreCopies(t, c)
-			used := c.InfoInt(t, "used_memory") - c.InfoInt(t, "mem_not_counted_for_evict")
+			used := countedMemory(t, c)
 			c.Must(t, "CONFIG", "SET", "maxmemory", strconv.FormatInt(used+(4<<20), 10))
 			noise := make([]byte, 10_000) // it cannot be compressed
 			for i := 0; c.InfoInt(t, "evicted_keys") < 20; i++ {
