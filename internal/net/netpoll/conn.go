@@ -56,7 +56,7 @@ type Conn struct {
 	closed       bool  // no more input or output; Handler.Closed will be called
 	finishing    bool  // set by CloseAfterReply: no more input, close when all output is written
 	paused       bool
-	buffering    bool // the pause is that of PauseAndBuffer
+	buffering    bool // paused by PauseAndBuffer
 	ignoreHangup bool // see IgnoreHangup
 	dirty        bool // has output to send, and is listed in loop.dirty
 	resumed      bool // has input due for delivery, and is listed in loop.resumed or loop.deferred
@@ -214,7 +214,8 @@ func (c *Conn) ResumeRead() {
 		c.loop.resumed = append(c.loop.resumed, c)
 	}
 	if c.paused {
-		c.paused, c.buffering, c.ignoreHangup = false, false, false
+		c.paused, c.ignoreHangup = false, false
+		c.buffering = false
 		c.link.updateReading()
 	}
 }

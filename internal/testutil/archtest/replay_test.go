@@ -17,7 +17,7 @@ var harmlessState = []struct{ file, expression string }{
 	// Random numbers, in reads and in SPOP, which is propagated as SREM:
 	{`set_random|hash_scan|zset_random|vectorset|ctx`, `W\.Rng`},
 	// Encodings, which no propagated command can observe:
-	{`.*`, `Cfg\.(\w+Max(Listpack|Intset)\w+|StreamNodeMax\w+|Array\w+|Rdbcompression)`},
+	{`.*`, `Cfg\.(\w+Max(Listpack|Intset)\w+|StreamNodeMax\w+|Array\w+|Rdbcompression|ListCompressDepth)`},
 	// Settings that do not affect the data:
 	{`.*`, `Cfg\.(Lazy\w+|NotifyKeyspaceEvents|MaxmemoryPolicy|SanitizeDumpPayload|ClusterCompatibility\w+)`},
 	{`sort_order`, `Cfg\.Collation`}, // not used with STORE

@@ -289,7 +289,8 @@ func (q *claimQueue) add(id string, claim repository.Claim, followsDirectly bool
 	if n := len(q.entries); n > 0 && followsDirectly {
 		last, extended := q.entries[n-1], queuedClaim{id, claim}
 		extended.Start, extended.From = last.Start, last.From
-		last.End, last.To, last.Sequence = claim.End, claim.To, claim.Sequence
+		last.End, last.To = claim.End, claim.To
+		last.Sequence = claim.Sequence
 		if reflect.DeepEqual(last, extended) {
 			q.entries[n-1] = extended
 			return
