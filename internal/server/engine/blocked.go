@@ -111,7 +111,7 @@ func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 	s.Loop.addTimeout(b)
 	if n == 0 {
 		s.Conn.PauseRead()
-	} else { // a hangup that is not seen would cost an element
+	} else { // keep reading, or the command could pop an element for a client whose hangup is still queued
 		s.Conn.PauseAndBuffer()
 	}
 	s.Parser.Reset() // any partly parsed later command will be parsed again

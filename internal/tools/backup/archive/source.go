@@ -93,7 +93,7 @@ type tip struct {
 	DBSince   int64 // DB is selected at all boundaries from this offset on
 	LastWrite int64 // no data changes after this offset
 	Tail      repository.Tail
-	Sequence  int64 // in a cluster, that of the last claim
+	Sequence  int64 // in a cluster, the sequence number of the last claim
 }
 
 // forkFrom returns the offset at which the server left its previous replication ID, and whether that ID is id.

@@ -17,7 +17,8 @@ type Claim struct {
 	End    int64      `json:"end"`   // the last one
 	Period `json:"-"` // when it was asked first and last
 
-	// Sequence orders the last answer among those of all shards. Unlike the times, it grows if a clock is set back.
+	// Sequence orders the claims of all shards by when their masters last confirmed them. Unlike the times, it keeps
+	// growing when the writer's clock is set back.
 	Sequence int64 `json:"sequence"`
 
 	Node       string     `json:"node"`                // the start of the master's node ID

@@ -22,7 +22,7 @@ import (
 //     through deletions, whichever way it is migrated.
 //  4. At the last claim of any shard that has it, or from both ends of a repository.Import; see migration.go.
 //
-// Times only choose the cuts. Sequence numbers say which of the claims before them is the most recent.
+// Times only choose the cuts. Among the claims before the cuts, the one with the highest sequence number is the newest.
 
 // maxSkew is how much earlier than the others a shard's log may end without a warning.
 const maxSkew = 3 * time.Second
