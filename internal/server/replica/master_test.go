@@ -357,3 +357,21 @@ func TestLargeCopyFromMaster(t *testing.T) {
 	c.Want("scard old", fmt.Sprint(members))
 	l.acked(len(text) + len(copying))
 }
+
+// As soon as INFO calls the link up, the master is a client that CLIENT KILL finds.
+func TestLinkIsUpOnlyWithItsClient(t *testing.T) {
+	ts, m, l := link(t, 1)
+	c := ts.Dial()
+	for range 200 {
+		l.Conn.Close()
+		l = m.accept()
+		l.write("+CONTINUE\r\n")
+		for isUp := false; !isUp; {
+			c.SendAll(servertest.Words("info replication"), servertest.Words("client list type master"))
+			isUp = strings.Contains(c.Receive().Str, "master_link_status:up")
+			if clients := c.Receive().Str; isUp && clients == "" {
+				t.Fatal("the link is up, but there is no client of the type master")
+			}
+		}
+	}
+}

@@ -148,13 +148,13 @@ func (f *connector) noteHandshake(h *replication.Handshake) {
 	}
 }
 
-// markSynchronized records that the link is up. The gate must be held exclusively.
+// markSynchronized records that the data is the master's. The link is up only once an event loop has adopted it; see
+// masterStream.InitSession. The gate must be held exclusively.
 func (rp *Replicator) markSynchronized() {
 	rp.copyKept.Store(false)
 	rp.changes.CurrentAt.Store(time.Now().Unix())
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
-	rp.setStateLocked(replication.LinkConnected)
 	rp.DownSince = 0
 	rp.standing = standing{confirmed: true, source: replication.SourceObserved, sourceID: rp.standing.calledID}
 }

@@ -90,6 +90,7 @@ func (m *masterStream) InitSession(s *engine.Session) {
 	}
 	rp.Mu.Lock()
 	rp.Session = m
+	rp.setStateLocked(replication.LinkConnected) // any earlier, CLIENT KILL would miss a link that INFO calls up
 	rp.Mu.Unlock()
 	rp.changes.SetResumable(true)
 	rp.LastReceived.Store(s.Loop.Worker.Now)
