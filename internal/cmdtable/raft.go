@@ -10,6 +10,9 @@ const raftFlags = OnlyGroup | Diagnostic | NoScript | Loading | Stale | AllowBus
 var raftRows = []*Row{
 	{Name: "raft", Arity: -2, Flags: OnlyGroup,
 		Since: "8.8.0", Summary: "Commands for the Raft group of this server", Complexity: "See the subcommands"},
+	{Name: "raft|accept-loss", Arity: 2, Flags: raftFlags | Admin | NoMulti, Lock: LockWorld,
+		Since: "8.8.0", Summary: "Accept that a recovered shard may have lost the keys of some slots",
+		Complexity: "O(1)"},
 	{Name: "raft|add", Arity: 3, Syntax: "address", Flags: raftFlags | Admin | NoMulti,
 		Since: "8.8.0", Summary: "Add the node at host:port[@busport] to the group", Complexity: "O(1)"},
 	{Name: "raft|apply", Arity: -2, Syntax: "[item...]", Flags: raftFlags | Admin | NoMulti,

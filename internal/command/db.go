@@ -53,7 +53,7 @@ func flush(c *Ctx, flushFn func(w *keyspace.Worker, lazy bool)) {
 }
 
 func swapdb(c *Ctx) {
-	if c.Cfg.Sharded() {
+	if c.W.Space().InCluster {
 		c.Error(errSwapDBCluster)
 		return
 	}

@@ -99,11 +99,11 @@ func (c *Ctx) parseSortOptions(canStore bool) (o sortOptions, ok bool) {
 // pattern can refer to keys outside the slot of the key being sorted. A standalone server never rejects a pattern.
 // However, it checks a random sample of the patterns, and counts those that a cluster would reject in its statistics.
 func (c *Ctx) rejectsCrossSlot(pattern []byte) bool {
-	if (!c.Cfg.Sharded() && !c.SampleClusterCheck()) || crc.PatternSlot(pattern) == crc.Slot(c.Args[1]) {
+	if (!c.W.Space().InCluster && !c.SampleClusterCheck()) || crc.PatternSlot(pattern) == crc.Slot(c.Args[1]) {
 		return false
 	}
 	c.W.Stats.ClusterIncompatible++
-	return c.Cfg.Sharded()
+	return c.W.Space().InCluster
 }
 
 // sortElements implements SORT and SORT_RO.

@@ -62,7 +62,7 @@ func (c *Ctx) write(k keyspace.Key) entry.Entry { return c.DB.Write(c.W, k) }
 func (c *Ctx) linkedKey(k keyspace.Key, name []byte) (linked keyspace.Key, ok bool) {
 	space := c.W.Space()
 	linked = space.Key(name)
-	return linked, string(name) != string(k.Name) && (!c.Cfg.Sharded() || space.SlotOf(linked) == space.SlotOf(k))
+	return linked, string(name) != string(k.Name) && (!space.InCluster || space.SlotOf(linked) == space.SlotOf(k))
 }
 
 // lockLinked locks the key with the given name, to which k is linked. If it returns false, the command has been

@@ -414,6 +414,8 @@ type Config struct {
 	// Raft group.
 
 	RaftGroup           string   // name of the group; empty if the server is not in one
+	RaftCluster         string   // name of the cluster of which the group is a shard, or may become one
+	RaftPreferLeader    bool     // the leader hands over to this node
 	RaftNodes           []string // addresses of the nodes that found the group, as RaftAddress.String returns them
 	RaftJoinToken       string   // secret that new nodes prove instead of a password; empty for none
 	RaftPort            int      // port of the bus; 0 for the default, see RaftBusPort

@@ -21,12 +21,15 @@ func (c *Config) Failover() Authority {
 	return ByOperator
 }
 
-// Sharded reports whether the keys are distributed over the slots of a cluster. That is not so in a Raft group, where
-// cluster-enabled changes only what clients are told. The nodes of a group may differ in that parameter, so nothing
-// that stores or replays data may depend on it.
+// Sharded reports whether this node divides its keyspace by slots, and may own only some of them. In a Raft group that
+// takes raft-cluster, because cluster-enabled changes only what clients are told. The nodes of a group may differ in
+// both parameters, so nothing that replays data may depend on Sharded; see keyspace.Space.InCluster.
 //
 // Sharded says nothing about elections or the cluster bus. Code that depends on those checks Failover.
-func (c *Config) Sharded() bool { return c.ClusterEnabled && c.RaftGroup == "" }
+func (c *Config) Sharded() bool { return c.Failover() == ByGossip || c.RaftCluster != "" }
+
+// AnswersAsCluster reports whether clients are told that the server is a node of a cluster.
+func (c *Config) AnswersAsCluster() bool { return c.ClusterEnabled || c.RaftCluster != "" }
 
 // PreferredEndpoint returns the kind of address that cluster clients are given. A node of a Raft group has only one
 // address, so cluster-preferred-endpoint-type does not apply there.

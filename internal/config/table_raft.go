@@ -21,7 +21,8 @@ const (
 func (c *Config) raftParams() []*Param {
 	const flags = Extra | Immutable
 	return []*Param{
-		optional("raft-group", flags, &c.RaftGroup, checkRaftGroup),
+		optional("raft-group", flags, &c.RaftGroup, checkRaftName("raft-group")),
+		optional("raft-cluster", flags, &c.RaftCluster, checkRaftName("raft-cluster")),
 		special("raft-nodes", flags|MultiArg, raftNodesValue{c}),
 		secret("raft-join-token", Extra|Sensitive, &c.RaftJoinToken),
 		integer("raft-port", flags, &c.RaftPort, 0, maxPort, 0),
@@ -33,6 +34,7 @@ func (c *Config) raftParams() []*Param {
 		integer("raft-max-log-format", flags, &c.RaftMaxLogFormat, 1, anyLogFormat, anyLogFormat),
 		yesNo("raft-lease-reads", flags, &c.RaftLeaseReads, true),
 		yesNo("raft-stale-reads", flags, &c.RaftStaleReads, false),
+		yesNo("raft-prefer-leader", flags, &c.RaftPreferLeader, false),
 		integer("raft-verify-interval", Extra, &c.RaftVerifyInterval, 0, math.MaxInt32, 6*60*60),
 		integer("raft-acl-max-age", Extra, &c.RaftAclMaxAge, 0, math.MaxInt32, 300),
 	}
@@ -46,15 +48,18 @@ func (c *Config) RaftBusPort() int {
 	return c.PeerPort() + raftBusOffset
 }
 
-func checkRaftGroup(name string) error {
-	if len(name) > maxRaftGroupName {
-		return fmt.Errorf("raft-group can't be longer than %d bytes", maxRaftGroupName)
+// checkRaftName returns the check for a parameter that names a group or a cluster.
+func checkRaftName(parameter string) func(name string) error {
+	return func(name string) error {
+		if len(name) > maxRaftGroupName {
+			return fmt.Errorf("%s can't be longer than %d bytes", parameter, maxRaftGroupName)
+		}
+		// Sentinel events separate the name from the other fields with spaces.
+		if strings.ContainsFunc(name, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }) {
+			return reason(parameter + " can't contain spaces or control characters")
+		}
+		return nil
 	}
-	// Sentinel events separate the name from the other fields with spaces.
-	if strings.ContainsFunc(name, func(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }) {
-		return reason("raft-group can't contain spaces or control characters")
-	}
-	return nil
 }
 
 // checkJoinToken is not attached to the parameter, because the error for a line of the file would quote the secret.
@@ -117,6 +122,8 @@ var refusedInRaftGroup = []Pair{{"replica-read-only", "no"}, {"replica-ignore-ma
 // checkRaft checks the raft parameters against each other and against the rest of a complete configuration.
 func (c *Config) checkRaft() error {
 	switch {
+	case c.RaftGroup == "" && c.RaftCluster != "":
+		return reason("raft-cluster requires raft-group, the name of this node's shard")
 	case c.RaftGroup == "" && len(c.RaftNodes) == 0:
 		return nil
 	case c.RaftGroup == "":
@@ -127,6 +134,8 @@ func (c *Config) checkRaft() error {
 		return reason("raft-group is not allowed in Sentinel mode")
 	case c.Replicaof.Host != "":
 		return reason("replicaof is not allowed in a Raft group, which elects its own leader")
+	case c.RaftCluster != "" && (c.RaftProxyPort != 0 || c.RaftSentinelPort != 0):
+		return reason("raft-cluster is for cluster clients, and rules out raft-proxy-port and raft-sentinel-port")
 	case c.RaftDir == c.Appenddirname || c.RaftDir == c.Backupdirname:
 		return reason("raft-dir must differ from appenddirname and backupdirname")
 	}

@@ -21,7 +21,7 @@ func (c *Config) expandTitle(template, title string) (string, bool) {
 			return c.listenAddr(), true
 		case "server-mode":
 			switch {
-			case c.ClusterEnabled:
+			case c.AnswersAsCluster():
 				return "[cluster]", true
 			case c.Sentinel:
 				return "[sentinel]", true

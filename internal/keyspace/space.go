@@ -78,6 +78,11 @@ type Space struct {
 	lrm          bool       // the policy is "least recently modified", so reads do not update access clocks
 	hash         table.Hash // hashes an entry's key, for resizing tables
 
+	// InCluster is set if the rules of a cluster apply to the data: no key is linked to one in another slot, databases
+	// are not swapped, and index definitions have versions. In a Raft group, a record in the log sets it, so that all
+	// nodes replay alike. It implies Options.Cluster, and is written with the gate held exclusively.
+	InCluster bool
+
 	// Hidden, if not nil, reports whether a slot's keys are invisible, because they are still being imported or are
 	// left over from a migration. Commands that list or count keys skip such slots. It is written with the gate held
 	// exclusively.

@@ -1,7 +1,7 @@
 // Package layout describes a cluster as one node sees it: its shards, its nodes, and the owners of its slots. The
 // description does not depend on the protocol that decides these things. Gossip publishes one (package cluster), and so
-// does a Raft group (package raftnode). Redirections and the CLUSTER replies read either. Scatter-gather and slot
-// migration need several shards, so they read only gossip's.
+// do Raft groups (packages raftnode and raftcluster). Redirections, the CLUSTER replies, scatter-gather and slot
+// migration read either.
 //
 // A [Layout] is immutable once it is published, so readers need no lock, and a change produces a new one. Numbers that
 // change with every heartbeat, such as replication offsets, are therefore kept out of it. They are in a [Status], which
@@ -35,7 +35,8 @@ type Layout struct {
 // Restrictions are the slots to which atomic slot migrations restrict access on this node.
 type Restrictions struct {
 	// While a migration transfers ownership, its slots are in Paused, and writes to them wait. If the outcome of the
-	// transfer is unknown, the slots are in Uncertain, and commands on them are refused.
+	// transfer is unknown, the slots are in Uncertain, and commands on them are refused. If they are in both, all
+	// commands on them wait.
 	Paused, Uncertain SlotSet
 	// Hidden holds slots that belong to other nodes, but may have keys on this node that are being imported or deleted.
 	// Clients do not see those keys.

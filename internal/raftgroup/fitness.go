@@ -52,11 +52,9 @@ func (n *Node) knowsFitterVoter() bool {
 	return slices.ContainsFunc(n.membership.Members, func(m Member) bool { return m.Voter && n.severityOf(m.ID) < own })
 }
 
-// knowsHealthyFollower returns the value of Status.HasHealthyFollower.
-func (n *Node) knowsHealthyFollower() bool {
-	return slices.ContainsFunc(n.membership.Members, func(m Member) bool {
-		return m.Voter && n.severityOf(m.ID) == Fit && n.peerByID(m.ID).Health.Trouble == ""
-	})
+// isHealthyFollower returns the value of MemberStatus.Healthy.
+func (n *Node) isHealthyFollower(m Member) bool {
+	return m.Voter && n.severityOf(m.ID) == Fit && n.peerByID(m.ID).Health.Trouble == ""
 }
 
 // bestSuccessor returns the most suitable ready voter, or 0 if there is none. A right clock counts most, because a

@@ -33,6 +33,8 @@ type Config struct {
 	MaxFormat int
 	// Capacity is the size in bytes up to which a part of the dataset can grow on this node; see Status.Capacity.
 	Capacity int64
+	// Traits are shown to the other nodes; see MemberStatus.
+	Traits Traits
 	// OnRoundTrip, unless it is nil, receives the measured round trips to the other members. It must return at once.
 	OnRoundTrip func(address string, d time.Duration)
 

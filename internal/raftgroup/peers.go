@@ -25,6 +25,7 @@ type Hello struct {
 	Commit          uint64        `json:"commit"`             // the sender's commit index
 	Last            logEnd        `json:"last"`
 	Capacity        int64         `json:"capacity,omitempty"` // Config.Capacity
+	Traits          Traits        `json:"traits,omitzero"`
 	Probe           probe         `json:"probe,omitzero"`
 
 	Defect string `json:"defect,omitempty"` // why the sender's dataset is broken
@@ -35,6 +36,12 @@ type Hello struct {
 	Health Health `json:"health"`
 	// Pause is the number of ticks per election timeout for which the sender asks the leader to pause the writers.
 	Pause int `json:"pause,omitempty"`
+}
+
+// Traits are the parts of a node's configuration that only the hosts interpret.
+type Traits struct {
+	Cluster       string `json:"cluster,omitempty"` // the cluster of which the node can serve a shard
+	PrefersToLead bool   `json:"prefersToLead,omitempty"`
 }
 
 // logEnd identifies the last entry of a log.
@@ -96,7 +103,7 @@ func (n *Node) greetPeers() {
 		MayFound: n.cfg.MayFound, HasData: n.cfg.HasData, Commit: n.disk.state.GetCommit(), Last: n.storedEnd(),
 		Ready: n.isReadable() && !n.leaving && n.taskDuration() < n.cfg.ElectionTimeout/2,
 
-		Defect: n.repair.defect, Needs: n.neededSnapshot(), Unloadable: n.repair.unloadable,
+		Defect: n.repair.defect, Needs: n.neededSnapshot(), Unloadable: n.repair.unloadable, Traits: n.cfg.Traits,
 	}
 	if n.membership.History == "" {
 		hello.UsersSum = n.cfg.UsersSum

@@ -123,6 +123,8 @@ type MemberStatus struct {
 	Unapplied uint64 // the number of committed entries that another node has stored but not applied
 	// CommitIndex is what another node last reported. It is 0 unless that node is reachable.
 	CommitIndex uint64
+	Traits      Traits // likewise
+	Healthy     bool   // it is another voter, which follows and reports neither trouble nor an impediment
 	// Only the leader knows the remaining fields.
 	MatchIndex uint64 // it has stored the log up to this index
 	Offset     int64  // and the replication stream at least up to this offset
@@ -137,7 +139,7 @@ func (n *Node) Status() Status {
 		Clock: n.dataset.at.Clock, HasQuorum: n.leader != 0 && n.reachesMajority(n.membership),
 		CaughtUp: n.isCaughtUp(), Defects: n.repairs.defects, Repairs: n.repairs.repairs,
 		Lag: n.lag(), WrongClock: n.clocks.outvoted, LeaderID: n.leader,
-		Impediment: n.impediment(), HasHealthyFollower: n.knowsHealthyFollower(),
+		Impediment: n.impediment(), HasHealthyFollower: slices.ContainsFunc(n.membership.Members, n.isHealthyFollower),
 	}
 	s.Moving = n.hasDisplacedVoter() || !n.answers(n.cfg.ID)
 	s.SnapshotIsUrgent = n.backlog.urgent || n.snapshots.isAwaited()
@@ -174,6 +176,7 @@ func (n *Node) memberStatus(member Member) MemberStatus {
 	}
 	if p := n.peerByID(member.ID); p != nil {
 		s.Unapplied, s.CommitIndex = p.Health.Unapplied, p.Commit
+		s.Traits, s.Healthy = p.Traits, n.isHealthyFollower(member)
 	}
 	s.Address, s.RecordedAddress = n.addressOf(member.ID), member.Address
 	if n.tenure == nil {

@@ -241,7 +241,7 @@ func (d *copyDebugger) beginCopy(out *io.PipeWriter) (*config.Config, string, er
 	// the clone is standalone, so give it the number of databases that cluster-databases may have set
 	cfg.Databases = srv.Space.Databases()
 	if srv.InGroup() { // the copy is a single server
-		cfg.RaftGroup = ""
+		cfg.RaftGroup, cfg.RaftCluster = "", ""
 		cfg.RaftNodes = nil
 		cfg.Replicaof = config.Master{}
 	}

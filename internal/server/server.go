@@ -21,6 +21,7 @@ import (
 	"vermilion/internal/server/master"
 	"vermilion/internal/server/persistence"
 	"vermilion/internal/server/pubsub"
+	"vermilion/internal/server/raftcluster"
 	"vermilion/internal/server/raftnode"
 	"vermilion/internal/server/replica"
 	"vermilion/internal/server/scripting"
@@ -55,7 +56,8 @@ type Server struct {
 	replicaRole    *replica.Replicator // replicates from this server's master
 	membership     *clusternode.Membership
 	slotMigration  *slotmigration.Manager
-	group          *raftnode.Group // nil unless raft-group is set
+	group          *raftnode.Group    // nil unless raft-group is set
+	shard          *raftcluster.Shard // likewise
 	admin          *admin.Admin
 	observer       *info.Observer
 	source         dataSource
@@ -83,7 +85,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	s.replicaRole = replica.New(e, s.persist, s.masterRole)
 	s.membership = clusternode.New(e, s.broker, s.scripts, s.persist, s.masterRole, s.replicaRole)
 	s.slotMigration = slotmigration.New(e, s.scripts)
-	cutover.Bind(e, s.slotMigration, s.membership, s.masterRole)
+	s.membership.Migrations = s.slotMigration
 	s.admin = admin.New(e, admin.Subsystems{
 		Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
 		Replicas: s.masterRole, Master: s.replicaRole, Membership: s.membership,
@@ -94,6 +96,11 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 			Replicas: s.masterRole, SetLeaderLink: s.replicaRole.SetLeaderLink, Clients: s.admin,
 			Indexes: s.search.Indexes,
 		})
+		s.shard = raftcluster.New(e, raftcluster.Subsystems{
+			Group: s.group, Mover: s.slotMigration, Broker: s.broker, Scripts: s.scripts, Indexes: s.search.Indexes,
+		})
+	} else {
+		cutover.Bind(e, s.slotMigration, s.membership, s.masterRole)
 	}
 	s.chooseDurability()
 	s.observer = info.New(e, info.Subsystems{
@@ -212,6 +219,7 @@ func (srv *Server) Stop() {
 	srv.masterRole.FlushBackups()
 	srv.observer.StopMetrics()
 	if srv.group != nil {
+		srv.shard.Stop()
 		srv.group.Stop()
 	}
 	srv.Cron.Stop()

@@ -40,7 +40,7 @@ func (l *Leader) Meet(cluster string, id ShardID, name string) error {
 	if id == "" {
 		return fmt.Errorf("meeting shard %q: it has no ID", name)
 	}
-	if _, known := l.table.Shards[id]; known || l.table.checkMember() != nil {
+	if _, known := l.table.Shards[id]; known || l.table.CheckMember() != nil {
 		return nil
 	}
 	next := l.table.clone()

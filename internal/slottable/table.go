@@ -111,7 +111,7 @@ func Join(seed *Table, self Identity) (*Table, error) {
 func Replace(seed *Table, id ShardID, history History) (*Table, error) {
 	lost, known := seed.Shards[id]
 	switch {
-	case seed.Phase == Joining || seed.checkMember() != nil:
+	case seed.Phase == Joining || seed.CheckMember() != nil:
 		return nil, fmt.Errorf("shard %q is not a full member, so it may not know all shards", seed.name())
 	case !known || lost.Left || id == seed.Self:
 		return nil, fmt.Errorf("%q is not another shard of this cluster", id)
@@ -160,7 +160,7 @@ func (s Shard) replacing(earlier Shard) Shard {
 
 // CheckActive returns ErrLeft, ErrSuperseded or ErrFenced unless the shard may serve, trim and move slots.
 func (t *Table) CheckActive() error {
-	if err := t.checkMember(); err != nil {
+	if err := t.CheckMember(); err != nil {
 		return err
 	}
 	if t.Phase != Active {
@@ -169,7 +169,8 @@ func (t *Table) CheckActive() error {
 	return nil
 }
 
-func (t *Table) checkMember() error {
+// CheckMember returns ErrLeft or ErrSuperseded unless the cluster still counts on this shard.
+func (t *Table) CheckMember() error {
 	switch {
 	case t.Shards[t.Self].Left:
 		return ErrLeft

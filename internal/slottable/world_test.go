@@ -119,7 +119,7 @@ func (g *group) identity() Identity {
 
 func (g *group) last() entry   { return g.log[len(g.log)-1] }
 func (g *group) table() *Table { return g.log[g.committed].table }
-func (g *group) member() bool  { return g.leader != nil && g.table().checkMember() == nil }
+func (g *group) member() bool  { return g.leader != nil && g.table().CheckMember() == nil }
 
 func (g *group) logTable(t *Table) { g.log = append(g.log, entry{table: t, data: g.last().data}) }
 

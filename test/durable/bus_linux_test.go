@@ -53,7 +53,7 @@ func logInOn(tcp net.Conn, password string) (net.Conn, error) {
 	stranger := nodeauth.Node{
 		Group: grouptest.Name, ID: 7, Keys: nodeauth.NewKeyring(func([]byte) error { return nil }),
 		Passwords: func() ([]*nodeauth.Password, error) {
-			return []*nodeauth.Password{nodeauth.NewPassword(grouptest.Name, password)}, nil
+			return []*nodeauth.Password{nodeauth.NewPassword(password)}, nil
 		},
 	}
 	conn := nodeauth.Client(tcp)

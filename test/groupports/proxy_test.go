@@ -72,7 +72,7 @@ func dialBus(t *testing.T, n *grouptest.Node, password, address string) (c *orac
 	node := nodeauth.Node{
 		Group: grouptest.Name, ID: 7, Keys: nodeauth.NewKeyring(func([]byte) error { return nil }),
 		Passwords: func() ([]*nodeauth.Password, error) {
-			return []*nodeauth.Password{nodeauth.NewPassword(grouptest.Name, password)}, nil
+			return []*nodeauth.Password{nodeauth.NewPassword(password)}, nil
 		},
 	}
 	if _, err := node.Call(conn); err != nil {

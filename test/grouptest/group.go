@@ -28,7 +28,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// Name is the value of raft-group.
+// Name is the default value of raft-group.
 const Name = "orders"
 
 // Variable names the environment variable that makes the differential and cross-feature suites test the leader of a
@@ -56,6 +56,10 @@ type Options struct {
 	ClientPorts bool
 	// Relayed passes the bus connections through relays, so that Block and Isolate work. It requires Linux.
 	Relayed bool
+	// Name is the value of raft-group. The default is the constant Name.
+	Name string
+
+	network *network // shared by the groups of a Cluster
 }
 
 // A Group is a set of nodes with the same raft-group.
@@ -67,7 +71,7 @@ type Group struct {
 
 	options Options
 	dir     string // parent of the nodes' directories
-	network network
+	network *network
 }
 
 // Start founds a group of three nodes, waits until it is healthy, and stops it at the end of the test.
@@ -104,7 +108,8 @@ func New(t testing.TB, options Options) *Group {
 func Create(dir string, options Options) (*Group, error) {
 	const size = 3
 	options.ElectionTimeout = cmp.Or(options.ElectionTimeout, 200*time.Millisecond)
-	g := &Group{options: options, dir: dir}
+	options.Name = cmp.Or(options.Name, Name)
+	g := &Group{options: options, dir: dir, network: cmp.Or(options.network, new(network))}
 	if options.Password != "" {
 		g.Passwords = []string{options.Password}
 	}
@@ -139,6 +144,9 @@ func (g *Group) Close() error {
 	g.Heal()
 	return errors.Join(errs...)
 }
+
+// Name returns the value of raft-group.
+func (g *Group) Name() string { return g.options.Name }
 
 // Others returns all nodes except the given ones.
 func (g *Group) Others(except ...*Node) []*Node {

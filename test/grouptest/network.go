@@ -19,6 +19,8 @@ type network struct {
 	closed  atomic.Bool            // new connections are refused
 	created int                    // number of relays so far
 
+	holdsReplies bool // a blocked connection is blocked in both directions, because the polls of shards are answered
+
 	delay atomic.Int64 // see Throttle
 }
 
@@ -31,7 +33,7 @@ func (g *Group) Block(from, to *Node) {
 	if !g.options.Relayed {
 		panic("grouptest: Block requires Options.Relayed")
 	}
-	nw := &g.network
+	nw := g.network
 	nw.mu.Lock()
 	defer nw.mu.Unlock()
 	if nw.blocked == nil {
@@ -62,7 +64,7 @@ func (g *Group) Throttle(delay time.Duration) { g.network.delay.Store(int64(dela
 
 // Heal ends all partitions, and delivers the delayed messages.
 func (g *Group) Heal() {
-	nw := &g.network
+	nw := g.network
 	nw.mu.Lock()
 	defer nw.mu.Unlock()
 	for _, healed := range nw.blocked {
@@ -84,7 +86,7 @@ func (nw *network) awaitOpen(l link) {
 
 // openRelay gives the node a source address, and starts the relay in front of its bus port.
 func (n *Node) openRelay() (err error) {
-	nw := &n.group.network
+	nw := n.group.network
 	const hostsPerSubnet = 250
 	n.source = fmt.Sprintf("127.0.%d.%d", 1+nw.created/hostsPerSubnet, 1+nw.created%hostsPerSubnet)
 	nw.created++
@@ -102,7 +104,7 @@ func (n *Node) openRelay() (err error) {
 		return err
 	}
 	hold := func(from netip.Addr, toServer bool) {
-		if toServer { // only the side that has dialed sends Raft messages
+		if toServer || nw.holdsReplies { // only the side that has dialed sends Raft messages
 			nw.awaitOpen(link{from.String(), n.source})
 			time.Sleep(time.Duration(nw.delay.Load()))
 		}

@@ -93,7 +93,7 @@ func (n *Node) Start(t testing.TB) {
 func (n *Node) launch() error {
 	options := n.group.options
 	args := []string{
-		"--bind", "127.0.0.1", "--port", n.Port, "--raft-group", Name, "--raft-nodes", n.group.NodeList(),
+		"--bind", "127.0.0.1", "--port", n.Port, "--raft-group", options.Name, "--raft-nodes", n.group.NodeList(),
 		"--raft-election-timeout", strconv.FormatInt(options.ElectionTimeout.Milliseconds(), 10),
 	}
 	if options.Password != "" {

@@ -113,15 +113,15 @@ func New(space *keyspace.Space, backlog int64) *Log {
 
 // record implements keyspace.Hooks.Log. It adds a command to the worker's write buffer.
 func (c *Log) record(w *keyspace.Worker, db int, argv ...[]byte) {
+	if w.LogTo == keyspace.ToGroup {
+		bufferMessage(&w.Record, argv[0], argv[1])
+		return
+	}
 	if c.tap != nil {
 		c.tap(db, argv)
 		if len(c.sinks) == 0 {
 			return
 		}
-	}
-	if w.LogTo == keyspace.ToGroup {
-		bufferMessage(&w.Record, argv[0], argv[1])
-		return
 	}
 	if c.OriginalName != nil {
 		if name := c.OriginalName(argv[0]); name != nil {
@@ -258,12 +258,9 @@ func (c *Log) Attach(sink *Sink, dst appender) {
 // or retain argv.
 type Tap func(db int, argv [][]byte)
 
-// SetTap sets the tap, or removes it if tap is nil. A tap sees writes at once, so it cannot be combined with a
-// Committer. The gate must be held exclusively.
+// SetTap sets the tap, or removes it if tap is nil. A tap sees writes before they have committed, so nothing may rely
+// on them until a later record has. The gate must be held exclusively.
 func (c *Log) SetTap(tap Tap) {
-	if c.Committer != nil {
-		panic("BUG: changelog: a tap would see uncommitted writes")
-	}
 	c.tap = tap
 	c.updateHook()
 }

@@ -61,7 +61,8 @@ func (c *Log) SetCommitted(offset int64) {
 }
 
 // CommitWaiter returns a function that waits until the current dataset has committed, and reports whether it has. The
-// caller must hold the gate exclusively; the function needs no lock.
+// function needs no lock. Unless the caller holds the gate exclusively, it covers only the writes that have left their
+// write buffers.
 func (c *Log) CommitWaiter() (wait func() bool) {
 	if c.Committer == nil {
 		return func() bool { return true }

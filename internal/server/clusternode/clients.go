@@ -42,7 +42,7 @@ func (ms *Membership) setFlag(c *command.Ctx, flag *bool, on, allowStandalone bo
 }
 
 // publishToCluster forwards a pub/sub message to the other nodes. The caller must hold the gate.
-func (ms *Membership) publishToCluster(kind channels.Kind, channel, payload []byte) {
+func (ms *Membership) publishToCluster(_ *engine.Session, kind channels.Kind, channel, payload []byte) {
 	if m := ms.Node; m != nil {
 		m.mu.Lock()
 		defer m.mu.Unlock()

@@ -25,12 +25,12 @@ func (ms *Membership) clusterHandlers() map[string]engine.Handler {
 		"cluster|delslots":         ms.changeSlots(slotArgs, (*cluster.State).DeleteSlots),
 		"cluster|delslotsrange":    ms.changeSlots(rangeArgs, (*cluster.State).DeleteSlots),
 		"cluster|bumpepoch":        ms.durable((*Node).bumpEpoch),
-		"cluster|countkeysinslot":  ms.inCluster((*Node).countKeysInSlot),
+		"cluster|countkeysinslot":  ms.withSlots(ms.countKeysInSlot),
 		"cluster|failover":         ms.durable((*Node).failover),
-		"cluster|flushslot":        ms.inCluster((*Node).flushSlot),
+		"cluster|flushslot":        ms.withSlots(flushSlot),
 		"cluster|flushslots":       ms.durable((*Node).flushSlots),
 		"cluster|forget":           ms.durable((*Node).forget),
-		"cluster|getkeysinslot":    ms.inCluster((*Node).getKeysInSlot),
+		"cluster|getkeysinslot":    ms.withSlots(getKeysInSlot),
 		"cluster|keyslot":          ms.inCluster(func(_ *Node, c *command.Ctx) { c.Int(int64(crc.Slot(c.Args[2]))) }),
 		"cluster|meet":             ms.durable((*Node).meet),
 		"cluster|replicate":        ms.durable((*Node).replicate),
@@ -38,7 +38,7 @@ func (ms *Membership) clusterHandlers() map[string]engine.Handler {
 		"cluster|saveconfig":       ms.saveConfig,
 		"cluster|set-config-epoch": ms.durable((*Node).setConfigEpoch),
 		"cluster|setslot":          ms.setSlot,
-		"clusterscan": ms.inCluster(func(_ *Node, c *command.Ctx) {
+		"clusterscan": ms.withSlots(func(c *command.Ctx) {
 			command.ClusterScan(c, ms.engine.Slots.RangeEnd)
 		}),
 	}
@@ -49,6 +49,17 @@ func (ms *Membership) inCluster(fn func(m *Node, c *command.Ctx)) engine.Handler
 	return func(s *engine.Session, c *command.Ctx) {
 		if m := ms.Node; m != nil {
 			fn(m, c)
+		} else {
+			c.Error(errNoCluster)
+		}
+	}
+}
+
+// withSlots is like inCluster, for a command that needs no gossip, and so also works in a cluster of Raft groups.
+func (ms *Membership) withSlots(fn command.Handler) engine.Handler {
+	return func(_ *engine.Session, c *command.Ctx) {
+		if ms.engine.Slots != nil {
+			fn(c)
 		} else {
 			c.Error(errNoCluster)
 		}
@@ -158,7 +169,7 @@ func (m *Node) bumpEpoch(c *command.Ctx) {
 	c.Status(word + " " + string(num.AppendInt(nil, int64(epoch))))
 }
 
-func (m *Node) countKeysInSlot(c *command.Ctx) {
+func (ms *Membership) countKeysInSlot(c *command.Ctx) {
 	slot, ok := c.IntArg(2)
 	if !ok {
 		return
@@ -169,7 +180,7 @@ func (m *Node) countKeysInSlot(c *command.Ctx) {
 	}
 	count := c.DB.VisibleSlotLen
 	valkey := c.Cfg.Compatibility == config.ValkeyCompatible
-	if valkey && (m.membership.engine.IsReplica() || m.membership.Migrations.IsMigrating(int(slot))) {
+	if valkey && (ms.engine.IsReplica() || ms.Migrations.IsMigrating(int(slot))) {
 		count = c.DB.SlotLen // Valkey also counts keys that are being imported
 	}
 	c.W.LockSlot(int(slot))
@@ -178,7 +189,7 @@ func (m *Node) countKeysInSlot(c *command.Ctx) {
 	c.Int(int64(n))
 }
 
-func (m *Node) getKeysInSlot(c *command.Ctx) {
+func getKeysInSlot(c *command.Ctx) {
 	slot, ok := c.IntArg(2)
 	if !ok {
 		return
@@ -244,7 +255,7 @@ func (m *Node) flushSlots(c *command.Ctx) {
 
 // flushSlot implements CLUSTER FLUSHSLOT slot [ASYNC|SYNC]. It propagates a deletion for each key, because Redis
 // replicas do not support FLUSHSLOT.
-func (m *Node) flushSlot(c *command.Ctx) {
+func flushSlot(c *command.Ctx) {
 	slot, ok := slotArg(c, 2, errSlot)
 	switch {
 	case !ok:

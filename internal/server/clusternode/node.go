@@ -159,20 +159,16 @@ func (ms *Membership) OpenCluster() error {
 	m.state.TakeWork()
 	m.w.CloseGate() // the event loops are running, and read these fields after a process stall
 	defer m.w.OpenAndLeave()
-	slots := &engine.SlotMap{}
-	slots.Update(m.state.Layout())
 	if n, known := m.state.Source(); known && n != nil {
 		ms.engine.Become(engine.ReplicaOf(m.address(n)))
 		ms.engine.Conditions.Set(engine.MasterLinkDown, true) // replication starts once the data is loaded
 	}
 	ms.Node = m
-	ms.engine.Slots = slots
+	ms.engine.EnableSlots(m.state.Layout(), m.layout)
 	ms.broker.ForwardToCluster = ms.publishToCluster
-	ms.engine.Hooks.Layout = m.layout
 	ms.engine.Hooks.ClusterSecret = m.secret
 	ms.masterRole.NodeID = m.id
 	ms.replicaRole.NodeIDs = m.replicationIDs
-	ms.engine.Conditions.Set(engine.IsClustered, true)
 	return nil
 }
 
@@ -497,26 +493,8 @@ func (m *Node) applyChange(w *keyspace.Worker) {
 		ms.engine.EndPause(engine.PausedByCluster, w.Now)
 	}
 	ms.engine.ChangeSlots(w, func(slots *engine.SlotMap) { slots.Update(m.state.Layout()) })
-	m.updateKeyspace()
 	if m.joined {
 		ms.OnChange(m.state)
-	}
-}
-
-// updateKeyspace passes two sets of slots to the keyspace: the slots whose keys are hidden from clients because another
-// node owns them, and the slots in which expired keys must not be deleted because of a migration.
-func (m *Node) updateKeyspace() {
-	ms := m.membership
-	ms.space.Hidden, ms.space.Migrating = nil, nil
-	hidden := ms.engine.Slots.Hidden
-	if hidden != (layout.SlotSet{}) {
-		ms.space.Hidden = hidden.Has
-	}
-	migrating := hidden
-	migrating.AddAll(&ms.engine.Slots.Paused)
-	migrating.AddAll(&ms.engine.Slots.Uncertain)
-	if migrating != (layout.SlotSet{}) {
-		ms.space.Migrating = migrating.Has
 	}
 }
 

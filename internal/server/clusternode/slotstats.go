@@ -19,20 +19,22 @@ type slotMetric struct {
 	name string
 	// the flag of cluster-slot-stats-enabled that enables the metric; 0 if it is always enabled
 	enabledBy config.SlotStats
-	value     func(m *Node, c *command.Ctx, slot int) int64
+	value     func(ms *Membership, c *command.Ctx, slot int) int64
 }
 
 var slotMetrics = []slotMetric{
-	{"key-count", 0, func(_ *Node, c *command.Ctx, slot int) int64 { return int64(c.W.Space().SlotLen(slot)) }},
-	{"memory-bytes", config.SlotStatsMem, func(_ *Node, c *command.Ctx, slot int) int64 { return slotMemory(c, slot) }},
+	{"key-count", 0, func(_ *Membership, c *command.Ctx, slot int) int64 { return int64(c.W.Space().SlotLen(slot)) }},
+	{"memory-bytes", config.SlotStatsMem, func(_ *Membership, c *command.Ctx, slot int) int64 {
+		return slotMemory(c, slot)
+	}},
 	{"cpu-usec", config.SlotStatsCPU, usageMetric(func(stats engine.SlotStats) int64 { return stats.Us })},
 	{"network-bytes-in", config.SlotStatsNet, usageMetric(func(stats engine.SlotStats) int64 { return stats.In })},
 	{"network-bytes-out", config.SlotStatsNet, usageMetric(func(stats engine.SlotStats) int64 { return stats.Out })},
 }
 
 // usageMetric returns the value function for a metric that the event loops count.
-func usageMetric(field func(engine.SlotStats) int64) func(m *Node, c *command.Ctx, slot int) int64 {
-	return func(m *Node, _ *command.Ctx, slot int) int64 { return field(m.membership.engine.SlotStats(slot)) }
+func usageMetric(field func(engine.SlotStats) int64) func(ms *Membership, c *command.Ctx, slot int) int64 {
+	return func(ms *Membership, _ *command.Ctx, slot int) int64 { return field(ms.engine.SlotStats(slot)) }
 }
 
 // enabledMetrics returns the metrics that the configuration enables.
@@ -77,7 +79,7 @@ func slotMemory(c *command.Ctx, slot int) (total int64) {
 
 // slotStats implements CLUSTER SLOT-STATS SLOTSRANGE first last and CLUSTER SLOT-STATS ORDERBY metric [LIMIT n]
 // [ASC|DESC]. Both report only the slots of this node's shard.
-func (m *Node) slotStats(c *command.Ctx) {
+func (ms *Membership) slotStats(c *command.Ctx) {
 	switch {
 	case len(c.Args) == 5 && c.Is(2, "slotsrange"):
 		from, ok := slotArg(c, 3, errSlot)
@@ -92,17 +94,17 @@ func (m *Node) slotStats(c *command.Ctx) {
 			c.Error(fmt.Sprintf("ERR Start slot number %d is greater than end slot number %d", from, to))
 			return
 		}
-		m.replySlotStats(c, m.slotsOfShard(from, to))
+		ms.replySlotStats(c, ms.slotsOfShard(from, to))
 	case c.Is(2, "orderby"):
-		m.orderSlotStats(c)
+		ms.orderSlotStats(c)
 	default:
 		c.WrongSubcommandArity()
 	}
 }
 
-func (m *Node) slotsOfShard(from, to int) (list []int) {
+func (ms *Membership) slotsOfShard(from, to int) (list []int) {
 	for slot := from; slot <= to; slot++ {
-		if m.membership.engine.Slots.IsOurs(slot) {
+		if ms.engine.Slots.IsOurs(slot) {
 			list = append(list, slot)
 		}
 	}
@@ -110,7 +112,7 @@ func (m *Node) slotsOfShard(from, to int) (list []int) {
 }
 
 // orderSlotStats implements CLUSTER SLOT-STATS ORDERBY.
-func (m *Node) orderSlotStats(c *command.Ctx) {
+func (ms *Membership) orderSlotStats(c *command.Ctx) {
 	metrics := enabledMetrics(c.Cfg)
 	sortBy := slices.IndexFunc(metrics, func(metric slotMetric) bool { return c.Is(3, metric.name) })
 	if sortBy < 0 {
@@ -143,10 +145,10 @@ func (m *Node) orderSlotStats(c *command.Ctx) {
 			return
 		}
 	}
-	list := m.slotsOfShard(0, layout.Slots-1)
+	list := ms.slotsOfShard(0, layout.Slots-1)
 	values := map[int]int64{}
 	for _, slot := range list {
-		values[slot] = metrics[sortBy].value(m, c, slot)
+		values[slot] = metrics[sortBy].value(ms, c, slot)
 	}
 	slices.SortStableFunc(list, func(a, b int) int {
 		if ascending {
@@ -154,11 +156,11 @@ func (m *Node) orderSlotStats(c *command.Ctx) {
 		}
 		return cmp.Compare(values[b], values[a])
 	})
-	m.replySlotStats(c, list[:min(int(limit), len(list))])
+	ms.replySlotStats(c, list[:min(int(limit), len(list))])
 }
 
 // replySlotStats replies with the enabled metrics of the given slots.
-func (m *Node) replySlotStats(c *command.Ctx, list []int) {
+func (ms *Membership) replySlotStats(c *command.Ctx, list []int) {
 	metrics := enabledMetrics(c.Cfg)
 	c.Array(len(list))
 	for _, slot := range list {
@@ -167,7 +169,7 @@ func (m *Node) replySlotStats(c *command.Ctx, list []int) {
 		c.Map(len(metrics))
 		for _, metric := range metrics {
 			c.BulkString(metric.name)
-			c.Int(metric.value(m, c, slot))
+			c.Int(metric.value(ms, c, slot))
 		}
 	}
 }

@@ -27,7 +27,7 @@ func (ms *Membership) clusterViewHandlers() map[string]engine.Handler {
 		"cluster|replicas":   ms.describe((*clusterview.View).ShowReplicas),
 		"cluster|slaves":     ms.describe((*clusterview.View).ShowReplicas),
 		"cluster|shards":     ms.describe((*clusterview.View).ShowShards),
-		"cluster|slot-stats": ms.inCluster((*Node).slotStats),
+		"cluster|slot-stats": ms.withSlots(ms.slotStats),
 		"cluster|slots":      ms.describe((*clusterview.View).ShowSlots),
 		"cluster|help":       ms.inCluster(clusterHelp),
 	}

@@ -39,7 +39,6 @@ type protocol struct {
 func Bind(e *engine.Engine, mover *slotmigration.Manager, ms *clusternode.Membership, replicas *master.Master) {
 	p := &protocol{engine: e, mover: mover, member: ms, replicas: replicas}
 	mover.Authority = p
-	ms.Migrations = mover
 	ms.OnChange = p.onClusterChange
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, p.tick)
 }
@@ -71,6 +70,8 @@ func (p *protocol) Handler(subcommand string) engine.Handler {
 	}
 	return nil
 }
+
+func (p *protocol) BeginExport(*keyspace.Worker, *slotmigration.Move) error { return nil }
 
 func (p *protocol) PrepareImport(w *keyspace.Worker, slots *layout.SlotSet, source string) (err error) {
 	p.member.Node.Apply(w, func(s *cluster.State) { err = s.BeginImport(slots, source) })

@@ -10,7 +10,14 @@ import (
 	"vermilion/internal/storage/entry"
 )
 
-// bindCluster replaces the cluster commands for the clients that see the group as a cluster of one shard.
+// shardCommands work as in any cluster if the keyspace is divided by slots.
+var shardCommands = []string{
+	"clusterscan", "cluster|cancelslotmigrations", "cluster|countkeysinslot", "cluster|flushslot",
+	"cluster|getkeysinslot", "cluster|getslotmigrations", "cluster|migrateslots", "cluster|migration",
+	"cluster|slot-stats", "cluster|syncslots",
+}
+
+// bindCluster replaces the cluster commands for the clients that see the group as a cluster.
 func (s *Service) bindCluster() {
 	handlers := map[string]engine.Handler{
 		"asking":                        func(_ *engine.Session, c *command.Ctx) { c.OK() },
@@ -34,15 +41,24 @@ func (s *Service) bindCluster() {
 		"cluster|slaves":                s.withNode((*clusterview.View).ShowReplicas),
 		"cluster|slots":                 s.describe((*clusterview.View).ShowSlots),
 	}
+	reason := "it is a single shard that always has all slots; see raft-cluster"
+	if s.engine.Cfg.Sharded() {
+		reason = "slots change their owner only through CLUSTER MIGRATESLOTS or CLUSTER MIGRATION"
+	}
 	for _, row := range cmdtable.Lookup([]byte("cluster")).Sub {
 		if handlers[row.FullName()] == nil {
-			handlers[row.FullName()] = refuse("it is a single shard that always has all slots")
+			handlers[row.FullName()] = refuse(reason)
+		}
+	}
+	if s.engine.Cfg.Sharded() {
+		for _, name := range shardCommands {
+			delete(handlers, name)
 		}
 	}
 	for name, special := range handlers {
 		s.engine.Wrap(name, func(ordinary engine.Handler) engine.Handler {
 			return func(session *engine.Session, c *command.Ctx) {
-				if session.SeesOneShard() {
+				if session.SeesCluster() {
 					special(session, c)
 				} else {
 					ordinary(session, c)
@@ -61,8 +77,12 @@ func refuse(reason string) engine.Handler {
 // describe returns a handler that calls show with the group as a cluster.
 func (s *Service) describe(show func(*clusterview.View, *command.Ctx)) engine.Handler {
 	return func(_ *engine.Session, c *command.Ctx) {
+		if s.Cluster != nil {
+			show(&clusterview.View{Status: s.Cluster.Status()}, c)
+			return
+		}
 		t := s.topology()
-		show(&clusterview.View{Status: t.clusterStatus(c.Cfg)}, c)
+		show(&clusterview.View{Status: t.clusterStatus(c.Cfg.PeerPort() != c.Cfg.Port)}, c)
 	}
 }
 
@@ -85,6 +105,9 @@ func (s *Service) clusterInfo(v *clusterview.View, c *command.Ctx) {
 	v.WriteHealth(i, s.engine)
 	i.Num("cluster_stats_messages_sent", 0)
 	i.Num("cluster_stats_messages_received", 0)
+	if s.Cluster != nil {
+		s.Cluster.WriteInfo(i)
+	}
 	i.Num("total_cluster_links_buffer_limit_exceeded", 0)
 	c.Verbatim("txt", i.Text)
 }

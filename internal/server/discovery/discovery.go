@@ -4,6 +4,8 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"vermilion/internal/layout"
+	"vermilion/internal/observe/infotext"
 	"vermilion/internal/server/channels"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/listen"
@@ -15,6 +17,7 @@ type Node struct {
 	ID        string // 40 hexadecimal digits, like the ID of a Sentinel or a cluster node
 	Host      string // a host name, or an IP address without brackets
 	Port      int    // for clients
+	BusPort   int    // for the other nodes
 	Reachable bool   // this node is in contact with it; ignored for this node itself
 	Voter     bool   // it counts towards the majority
 	Offset    int64  // its replication offset; 0 if unknown
@@ -86,8 +89,19 @@ func (t *Topology) quorum() (needed, reachable int) {
 	return voters/2 + 1, reachable
 }
 
+// Cluster describes a cluster with several shards. Its methods are called inside the gate.
+type Cluster interface {
+	// Status returns the cluster as this node sees it.
+	Status() layout.Status
+	// WriteInfo adds fields to CLUSTER INFO.
+	WriteInfo(i *infotext.Writer)
+}
+
 // Service answers the SENTINEL and CLUSTER commands of one node and publishes its events.
 type Service struct {
+	// Cluster is nil unless the group can be a shard of a larger cluster. It must be set before the server starts.
+	Cluster Cluster
+
 	engine *engine.Engine
 	port   listen.ExtraPort // raft-sentinel-port
 
@@ -115,7 +129,7 @@ func New(e *engine.Engine, broker *pubsub.Broker, topology func() Topology) *Ser
 	e.Bind(s.handlers())
 	e.Wrap("publish", refuseForgedEvents)
 	e.Wrap("role", func(ordinary engine.Handler) engine.Handler { return onSentinelPort(s.role, ordinary) })
-	if e.Cfg.ClusterEnabled {
+	if e.Cfg.AnswersAsCluster() {
 		s.bindCluster()
 	}
 	return s

@@ -38,5 +38,6 @@
 //
 // With cluster-enabled, CLUSTER describes the same Topology as a cluster of one shard, whose master is the leader and
 // whose configuration epoch is the Raft term. There is no gossip. layout.go translates it into a layout, from
-// which package clusterview writes the replies. engine/group_cluster.go redirects the commands.
+// which package clusterview writes the replies. engine/group_cluster.go redirects the commands. With
+// raft-cluster, package raftcluster adds the other shards.
 package discovery

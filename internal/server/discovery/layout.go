@@ -4,51 +4,61 @@ import (
 	"crypto/sha1"
 	"encoding/hex"
 
-	"vermilion/internal/config"
 	"vermilion/internal/layout"
 )
 
-// Layout describes the group as a cluster of one shard, whose master is the leader. The nodes have no bus port, because
-// there is no cluster bus.
-func (t *Topology) Layout() *layout.Layout {
-	l := &layout.Layout{Down: t.Leader < 0}
-	digest := sha1.Sum([]byte(t.Name)) // derived from the name, so that all nodes agree on it
-	shard := layout.Shard{ID: hex.EncodeToString(digest[:])}
+// ShardID returns the ID that the group has as a shard, unless it has joined a cluster. It is derived from the name, so
+// that all nodes agree on it.
+func (t *Topology) ShardID() string {
+	digest := sha1.Sum([]byte(t.Name))
+	return hex.EncodeToString(digest[:])
+}
+
+// Layout describes the group as a cluster of one shard.
+func (t *Topology) Layout() *layout.Layout { return t.clusterStatus(false).Layout }
+
+func (t *Topology) clusterStatus(tls bool) layout.Status {
+	status := layout.Status{Layout: &layout.Layout{Down: t.Leader < 0}, Size: 1, CurrentEpoch: t.Term, MyEpoch: t.Term}
+	leader := t.AddShard(&status, t.ShardID(), tls)
+	status.Assign(layout.Range{From: 0, To: layout.Slots - 1}, leader)
+	for _, n := range status.Nodes {
+		n.Peer = layout.PeerAddress{} // there is no other shard that could use the bus
+	}
+	return status
+}
+
+// AddShard adds the group to a layout that has not been published, and returns its master, which is the leader or nil.
+// tls is set if the clients' ports use TLS.
+func (t *Topology) AddShard(status *layout.Status, id string, tls bool) (master *layout.Node) {
+	shard := layout.Shard{ID: id}
 	for i, node := range t.Nodes {
-		n := l.AddNode(layout.Attributes{
-			Endpoint: layout.Endpoint{ID: node.ID, IP: node.Host, IPv6: node.Host, Port: node.Port, TLSPort: node.Port},
-			Flags:    layout.Flags{Master: i == t.Leader, Replica: i != t.Leader, Failed: t.health(i) == failed},
-			ShardID:  shard.ID, Epoch: t.Term,
+		n := status.AddNode(layout.Attributes{
+			Endpoint: layout.Endpoint{
+				ID: node.ID, IP: node.Host, IPv6: node.Host, Port: node.Port, TLSPort: node.Port,
+				HasPort: !tls, HasTLSPort: tls,
+			},
+			Flags:   layout.Flags{Master: i == t.Leader, Replica: i != t.Leader, Failed: t.health(i) == failed},
+			Peer:    layout.PeerAddress{IP: node.Host, Port: node.Port, BusPort: node.BusPort},
+			ShardID: id, Epoch: t.Term,
 		})
+		activity := layout.Activity{Offset: node.Offset, Connected: !n.Failed, Loading: t.health(i) == loading}
+		status.Activity = append(status.Activity, activity)
 		if i == t.Self {
-			l.Self = n
+			status.Self = n
 		}
-		if n.Replica {
+		if n.Master {
+			master = n
+		} else {
 			shard.Nodes = append(shard.Nodes, n)
 		}
 	}
-	var leader *layout.Node
-	if t.Leader >= 0 {
-		leader = l.Nodes[t.Leader]
-		leader.Replicas = shard.Nodes
-		for _, n := range leader.Replicas {
-			n.MasterID = leader.ID
+	if master != nil {
+		master.Replicas = shard.Nodes
+		for _, n := range master.Replicas {
+			n.MasterID = master.ID
 		}
-		shard.Nodes = append([]*layout.Node{leader}, shard.Nodes...) // some clients take the first node for the master
+		shard.Nodes = append([]*layout.Node{master}, shard.Nodes...) // some clients take the first node for the master
 	}
-	l.Shards = []layout.Shard{shard}
-	l.Assign(layout.Range{From: 0, To: layout.Slots - 1}, leader)
-	return l
-}
-
-// clusterStatus adds to a new layout what only the CLUSTER replies show. The caller must hold the gate.
-func (t *Topology) clusterStatus(cfg *config.Config) layout.Status {
-	status := layout.Status{Layout: t.Layout(), Size: 1, CurrentEpoch: t.Term, MyEpoch: t.Term}
-	tls := cfg.PeerPort() != cfg.Port
-	for i, n := range status.Nodes {
-		n.HasPort, n.HasTLSPort = !tls, tls
-		activity := layout.Activity{Offset: t.Nodes[i].Offset, Connected: !n.Failed, Loading: t.health(i) == loading}
-		status.Activity = append(status.Activity, activity)
-	}
-	return status
+	status.Shards = append(status.Shards, shard)
+	return master
 }

@@ -46,7 +46,8 @@ const (
 	DataUnconfirmed // the data may be incomplete or uncommitted, so it is not served or saved; set by any goroutine
 	LogFull         // writes wait until more of the earlier ones have committed; set by any goroutine
 	leaseLapsed     // commands may have to wait for the lease; set by any goroutine; see group_lease.go
-	isOneShard      // the group answers as a cluster; see group_cluster.go
+	hasOffers       // SlotMap.Uncertain is not empty
+	actsAsCluster   // the group answers as a cluster; see group_cluster.go
 )
 
 // Set sets or clears the given conditions.
@@ -126,7 +127,7 @@ func (s *Session) refuseByConditions(active condition, c *command.Ctx, row *cmdt
 			return text
 		}
 	}
-	if active&isOneShard != 0 && s.SeesOneShard() {
+	if active&actsAsCluster != 0 && s.SeesCluster() {
 		if text := s.redirectToLeader(c, row); text != "" {
 			return text
 		}

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -39,7 +40,10 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 			(s.awaitsLoading(effective) || s.awaitsGroup(effective) || s.awaitsReplicas(effective)) {
 			s.postponeForState()
 			return
-		} else if text := s.refuse(c, effective, p); text != "" {
+		} else if text := s.refuse(c, effective, p); s.awaitsDecision(text) {
+			s.postponeForState()
+			return
+		} else if text != "" {
 			l.Stats[row.ID].Rejected++
 			s.reject(c, row, text)
 		} else if s.closed { // the client was evicted to free memory
@@ -394,7 +398,10 @@ func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 		s.postponeForState()
 		return ""
 	}
-	if text := s.recheck(c, row); text != "" {
+	if text := s.recheck(c, row); s.awaitsDecision(text) {
+		s.postponeForState()
+		return ""
+	} else if text != "" {
 		return text
 	}
 	if e.Conditions.Any(IsPaused | pausesSlots) {
@@ -417,7 +424,7 @@ func (s *Session) recheck(c *command.Ctx, row *cmdtable.Row) string {
 		return e.Hooks.Scripts.BusyError()
 	}
 	if e.Slots != nil {
-		if text := s.recheckSlot(c, row); text != "" {
+		if text := cmp.Or(s.refuseIfOffered(row), s.recheckSlot(c, row)); text != "" {
 			return text
 		}
 	}

@@ -142,7 +142,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 		n = 1
 	}
 	databases := cfg.Databases
-	if cfg.Sharded() {
+	if cfg.Failover() == config.ByGossip {
 		databases = cfg.ClusterDatabases
 	}
 	var e *Engine
@@ -155,6 +155,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	if err != nil {
 		return nil, err
 	}
+	space.InCluster = cfg.Failover() == config.ByGossip
 	space.SetClockOffset(time.Duration(cfg.ClockOffset) * time.Second)
 	table := CommandsFor(cfg)
 	e = &Engine{
@@ -195,7 +196,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 	e.clientLimit = MemoryLimit(cfg, cfg.MaxmemoryClients)
 	e.publishMaxmemory()
 	e.Conditions.Set(SamplesClusterChecks, samplesClusterChecks(cfg))
-	e.Conditions.Set(isOneShard, cfg.ClusterEnabled && !cfg.Sharded())
+	e.Conditions.Set(actsAsCluster, cfg.AnswersAsCluster() && cfg.Failover() == config.ByRaft)
 	if cfg.Replicaof.Host != "" {
 		e.storeRole(ReplicaOf(cfg.Replicaof))
 		e.Conditions.Set(MasterLinkDown, true)
@@ -237,7 +238,7 @@ func (e *Engine) LoopOf(w *keyspace.Worker) *Loop {
 // Mode returns the server mode. For what a client is told, see Session.Mode.
 func (e *Engine) Mode() string {
 	switch {
-	case e.Cfg.ClusterEnabled:
+	case e.Cfg.AnswersAsCluster():
 		return "cluster"
 	case e.Cfg.Sentinel:
 		return "sentinel"

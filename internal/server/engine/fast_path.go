@@ -35,7 +35,8 @@ func (s *Session) mayUseFastPath() bool {
 func (s *Session) runFastPath(c *command.Ctx, p *ParsedCommand) bool {
 	l := s.Loop
 	e := l.Engine
-	if !p.fast || e.Conditions.Any(^(IsClustered | isOneShard | HasMaxmemory)) {
+	const perSlot = IsClustered | pausesSlots | hasOffers // SlotMap.Served covers them
+	if !p.fast || e.Conditions.Any(^(perSlot | actsAsCluster | HasMaxmemory)) {
 		return false
 	}
 	if e.Conditions.Any(HasMaxmemory) && !l.skipsMemoryCheck(p.row) {

@@ -9,16 +9,38 @@ import (
 // With cluster-enabled, a Raft group answers as a cluster of one shard. That is a matter of admission only: the
 // keyspace has no slots, Engine.Slots is nil, and handlers run as on a standalone server. Nodes with and without the
 // option therefore execute and replay commands alike.
+//
+// With raft-cluster, a group has Engine.Slots, in which each node stands for its whole shard. Session.Redirect thus
+// sends clients to other shards, and this file then sends them to the leader of this one.
 
-// SeesOneShard reports whether the server is a node of a Raft group that answers this client as a cluster does. Clients
+// SeesCluster reports whether the server is a node of a Raft group that answers this client as a cluster does. Clients
 // of the proxy port are exempt, because they may be unable to reach the addresses in a redirection.
-func (s *Session) SeesOneShard() bool {
-	return s.Loop.Engine.Conditions.Any(isOneShard) && s.via == DataPort && !s.Settings.Standalone
+func (s *Session) SeesCluster() bool {
+	e := s.Loop.Engine
+	return e.Conditions.Any(actsAsCluster) && (e.Slots != nil || (s.via == DataPort && !s.Settings.Standalone))
 }
 
-// redirectToLeader is like Redirect, for a session that SeesOneShard. A follower also redirects the commands without
+// redirectToLeader is like Redirect, for a session that SeesCluster. A follower also redirects the commands without
 // keys that it cannot serve, such as PUBLISH, because cluster clients send them to any node.
 func (s *Session) redirectToLeader(c *command.Ctx, row *cmdtable.Row) string {
+	e := s.Loop.Engine
+	slot, isCommon := s.Loop.Slot, true
+	if e.Slots == nil {
+		slot, isCommon = s.slotOfKeys(c, row)
+	} else if slot < 0 { // clients learn the owner of the slot from the reply, so it must be one of this shard
+		slot = e.Slots.FirstOwn
+	}
+	switch {
+	case !isCommon:
+		return ErrCrossSlot
+	case slot < 0 || !e.Conditions.Any(NotLeader):
+		return ""
+	}
+	return e.Hooks.Group.Redirect(s, slot, s.clusterAccess(row))
+}
+
+// slotOfKeys returns the slot of a command's keys, or 0 if it has none, in a keyspace that is not divided by slots.
+func (s *Session) slotOfKeys(c *command.Ctx, row *cmdtable.Row) (slot int, isCommon bool) {
 	l := s.Loop
 	l.queued = l.queued[:0]
 	if row == ExecRow {
@@ -27,18 +49,36 @@ func (s *Session) redirectToLeader(c *command.Ctx, row *cmdtable.Row) string {
 	if l.Engine.routed[row.ID] {
 		l.queued = l.AppendKeys(l.queued, row, c.Args)
 	}
-	slot := 0
 	for i, k := range l.queued {
 		previous := slot
 		slot = crc.Slot(k.Name)
 		if i != 0 && slot != previous {
-			return ErrCrossSlot
+			return 0, false
 		}
 	}
-	if !l.Engine.Conditions.Any(NotLeader) {
+	return slot, true
+}
+
+// refuseIfOffered returns an error for a write that may affect any slot, such as FLUSHALL, while another shard may have
+// taken some of this one's. Their keys would survive there.
+func (s *Session) refuseIfOffered(row *cmdtable.Row) string {
+	e := s.Loop.Engine
+	if !e.Conditions.Any(hasOffers) {
 		return ""
 	}
-	return l.Engine.Hooks.Group.Redirect(s, slot, s.clusterAccess(row))
+	isWrite := row.Flags&cmdtable.Write != 0 && !e.routed[row.ID]
+	if isWrite || (row == ExecRow && s.multi != nil && s.multi.writesWithoutKeys(e)) {
+		return errSlotUncertain
+	}
+	return ""
+}
+
+// awaitsDecision reports whether a command is postponed instead of getting the given error. That is so during the
+// pause in which the target of a migration normally decides who owns the slots.
+func (s *Session) awaitsDecision(refusal string) bool {
+	e := s.Loop.Engine
+	return refusal == errSlotUncertain && e.InGroup() && e.Slots.Paused.Overlaps(&e.Slots.Uncertain) &&
+		(s.Loop.Slot < 0 || e.Slots.Paused.Has(s.Loop.Slot))
 }
 
 // clusterAccess is like dataAccess, but counts WATCH as a read, so that a transaction begins on the right node.
@@ -52,7 +92,7 @@ func (s *Session) clusterAccess(row *cmdtable.Row) DataAccess {
 // awaitsElection reports whether a command is postponed until there is a leader to name in its reply. Cluster clients
 // give up after a few quick attempts, which an election would outlast.
 func (s *Session) awaitsElection(row *cmdtable.Row) bool {
-	if !s.SeesOneShard() || !s.Loop.Engine.Hooks.Group.IsElecting() {
+	if !s.SeesCluster() || !s.Loop.Engine.Hooks.Group.IsElecting() {
 		return false
 	}
 	access := s.clusterAccess(row)

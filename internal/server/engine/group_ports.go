@@ -52,7 +52,7 @@ func (s *Session) Mode() string {
 	switch e := s.Loop.Engine; {
 	case s.via == SentinelPort:
 		return "sentinel"
-	case e.InGroup() && !s.SeesOneShard():
+	case e.InGroup() && !s.SeesCluster():
 		return "standalone"
 	default:
 		return e.Mode()

@@ -27,6 +27,8 @@ type SlotMap struct {
 	Self   *layout.Endpoint
 	Master *layout.Endpoint // this node's master, or nil
 
+	FirstOwn int // the lowest slot of this node or its master, or -1
+
 	// Sharded is set if other masters own slots, or are about to own some. This node then has only a part of the
 	// cluster's keys.
 	Sharded bool
@@ -45,13 +47,22 @@ func (s *Session) Transport() layout.Transport {
 	return layout.Transport{TLS: s.Conn.TLS, IPv6: s.Conn.Remote.Addr().Is6()}
 }
 
+// EnableSlots makes the server route commands by slot, at first according to a layout. latest becomes Hooks.Layout. If
+// the event loops are running, the gate must be held exclusively.
+func (e *Engine) EnableSlots(first *layout.Layout, latest func() *layout.Layout) {
+	e.Slots = new(SlotMap)
+	e.Slots.Update(first)
+	e.Hooks.Layout = latest
+	e.Conditions.Set(IsClustered, true)
+}
+
 // Update makes the map follow a layout.
 func (m *SlotMap) Update(l *layout.Layout) {
 	prevSelf, prevMaster := m.Self, m.Master
 	m.Self, m.Master = endpointOf(l.Self), endpointOf(l.Node(l.Self.MasterID))
 	m.Down = l.Down
 	m.Restrictions = l.Restrictions
-	m.Sharded = false
+	m.Sharded, m.FirstOwn = false, -1
 	next := 0
 	assignUpTo := func(end int, owner *layout.Endpoint) {
 		for ; next < end; next++ {
@@ -68,6 +79,9 @@ func (m *SlotMap) Update(l *layout.Layout) {
 		assignUpTo(a.From, nil)
 		assignUpTo(a.To+1, endpointOf(a.Owner))
 		m.Sharded = m.Sharded || !m.IsOurs(a.From)
+		if m.FirstOwn < 0 && m.IsOurs(a.From) {
+			m.FirstOwn = a.From
+		}
 	}
 	assignUpTo(layout.Slots, nil)
 	m.Moves = nil
@@ -165,8 +179,8 @@ func routedCommands() []bool {
 func (s *Session) Redirect(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) string {
 	l := s.Loop
 	l.Slot = -1
-	if !l.Engine.routed[row.ID] {
-		return ""
+	if text := s.refuseIfOffered(row); text != "" || !l.Engine.routed[row.ID] {
+		return text
 	}
 	return s.redirectKeys(c, row, s.routedKeys(c, row, p))
 }
@@ -378,6 +392,8 @@ func (e *Engine) ChangeSlots(w *keyspace.Worker, update func(*SlotMap)) {
 	paused := e.Slots.Paused
 	update(e.Slots)
 	e.Conditions.Set(pausesSlots, e.Slots.Paused != layout.SlotSet{})
+	e.Conditions.Set(hasOffers, e.InGroup() && e.Slots.Uncertain != layout.SlotSet{})
+	e.restrictKeyspace()
 	paused.RemoveAll(&e.Slots.Paused)
 	if paused != (layout.SlotSet{}) {
 		e.ResumePostponed()
@@ -385,6 +401,22 @@ func (e *Engine) ChangeSlots(w *keyspace.Worker, update func(*SlotMap)) {
 	e.redirectBlocked(w)
 	for _, f := range e.Hooks.SlotsChanged {
 		f()
+	}
+}
+
+// restrictKeyspace passes two sets of slots to the keyspace: the slots whose keys are hidden from clients because
+// another node owns them, and the slots in which expired keys must not be deleted because of a migration.
+func (e *Engine) restrictKeyspace() {
+	e.Space.Hidden, e.Space.Migrating = nil, nil
+	hidden := e.Slots.Hidden
+	if hidden != (layout.SlotSet{}) {
+		e.Space.Hidden = hidden.Has
+	}
+	migrating := hidden
+	migrating.AddAll(&e.Slots.Paused)
+	migrating.AddAll(&e.Slots.Uncertain)
+	if migrating != (layout.SlotSet{}) {
+		e.Space.Migrating = migrating.Has
 	}
 }
 
@@ -418,7 +450,7 @@ func (m *SlotMap) redirectionFor(space *keyspace.Space, b *Blocked) string {
 	switch {
 	case m.Down:
 		return ErrClusterDown
-	case m.Uncertain.Has(slot):
+	case m.Uncertain.Has(slot) && !m.Paused.Has(slot):
 		return errSlotUncertain
 	case owner == m.Self, m.IsImporting(slot):
 		return ""

@@ -123,7 +123,7 @@ func (l *Loop) confirmReplies(since int64) {
 		time.Sleep(time.Millisecond)
 	}
 	stalled := e.lastStallEnd >= l.Clock.wall(since)/1000
-	replaced := stalled && e.Slots != nil && (e.IsReplica() || e.Slots.Down)
+	replaced := stalled && e.Slots != nil && !e.InGroup() && (e.IsReplica() || e.Slots.Down)
 	l.Leave()
 	if replaced {
 		l.CloseWriters(errReplaced)

@@ -1,12 +1,14 @@
 package engine
 
 import (
+	"context"
 	"time"
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/layout"
 	"vermilion/internal/server/dataset"
+	"vermilion/internal/server/listen"
 )
 
 // hooks are the callbacks that subsystems register with the engine before it starts.
@@ -38,11 +40,14 @@ type hooks struct {
 	AfterStall   []func(w *keyspace.Worker, duration time.Duration)
 	ClockStepped []func(delta time.Duration)
 
-	// Layout returns the latest layout of the cluster, which may be ahead of Engine.Slots. ClusterSecret returns the
-	// secret with which its nodes authenticate to each other. Both are nil unless the keys are sharded. Any goroutine
-	// may call them.
-	Layout        func() *layout.Layout
+	// Layout returns the latest layout of the cluster, which may be ahead of Engine.Slots. It is nil unless the keys
+	// are sharded. Any goroutine may call it, and the next two.
+	Layout func() *layout.Layout
+	// ClusterSecret returns the secret with which nodes that gossip authenticate to each other. It is nil elsewhere.
 	ClusterSecret func() string
+	// DialPeer opens a peer connection to the node with an ID, which lasts until ctx is done. It is nil unless the
+	// shards are Raft groups.
+	DialPeer func(ctx context.Context, id string) (*listen.Link, error)
 	// Broadcast runs a command on all masters of the cluster and writes the reply. It is called instead of the
 	// command's handler if the command has the flag cmdtable.Broadcast and the cluster has other masters.
 	Broadcast Handler

@@ -21,6 +21,9 @@ import (
 // MayChange reports whether a command may change the state. Any goroutine may call it.
 func (st *State) MayChange(row *cmdtable.Row) bool { return st.commands[row] }
 
+// SetsOnlyGroupParameters reports whether all the parameters of a CONFIG SET belong to the group.
+func SetsOnlyGroupParameters(c *command.Ctx) bool { return 2*len(groupParameters(c)) == len(c.Args)-2 }
+
 // InterceptCommands makes the commands that change the state act on the whole group.
 func (st *State) InterceptCommands() {
 	always := func(*command.Ctx) bool { return true }
@@ -73,7 +76,7 @@ func (st *State) isNewScript(c *command.Ctx) bool { return !st.scripts.group[str
 
 // mayLoadLocally reports whether a client may load a script on a follower alone. Client libraries answer NOSCRIPT with
 // SCRIPT LOAD, also when they read from a follower, and cluster clients send it to all nodes at once.
-func mayLoadLocally(s *engine.Session) bool { return s.AcceptsStaleReads() || s.SeesOneShard() }
+func mayLoadLocally(s *engine.Session) bool { return s.AcceptsStaleReads() || s.SeesCluster() }
 
 // proposeCached offers a script that has run to the caches of the followers. The caller must be inside the gate.
 func (st *State) proposeCached(c *command.Ctx, code *script.Script) {
@@ -102,6 +105,12 @@ func (st *State) proposeACLLoad(c *command.Ctx) error {
 func (st *State) proposeAccess(w *keyspace.Worker, change access) error {
 	if len(change.users) == 0 && len(change.roles) == 0 && change.password == st.users.group.password {
 		return nil
+	}
+	if st.engine.Space.InCluster {
+		stamps := st.versions.stampChange(st.node.History(), st.users.group.access, change)
+		if err := st.proposers.versions.Propose(w, stamps.encode(nil)); err != nil {
+			return err
+		}
 	}
 	return st.proposers.users.Propose(w, change.encode(nil))
 }

@@ -108,26 +108,32 @@ var errUncertain = errors.New("the leader has changed, and the change may or may
 
 // Commit calls f with the gate held exclusively, and waits until all that f has seen or proposed has committed.
 func (r *Registry) Commit(ctx context.Context, f func(w *keyspace.Worker) error) error {
+	awaitCommit, err := r.Begin(ctx, f)
+	if err == nil && !awaitCommit() {
+		return errUncertain
+	}
+	return err
+}
+
+// Begin is like Commit, but leaves the waiting to the caller.
+func (r *Registry) Begin(ctx context.Context, f func(w *keyspace.Worker) error) (awaitCommit func() bool, err error) {
 	for r.engine.LacksLease() && ctx.Err() == nil { // the node soon renews it or steps down
 		time.Sleep(time.Millisecond)
 	}
 	r.mu.Lock()
 	w := r.worker
 	r.engine.CloseGateBetweenScripts(w, ctx)
-	err := ctx.Err()
+	err = ctx.Err()
 	if err == nil {
 		w.BeginUnit()
 		err = f(w)
 		w.EndUnit()
 	}
 	w.Commit()
-	awaitCommit := r.engine.Changes.CommitWaiter()
+	awaitCommit = r.engine.Changes.CommitWaiter()
 	w.OpenAndLeave()
 	r.mu.Unlock()
-	if err == nil && !awaitCommit() {
-		return errUncertain
-	}
-	return err
+	return awaitCommit, err
 }
 
 // Apply passes a committed record to its kind. w must be outside the gate.
@@ -153,8 +159,11 @@ func (r *Registry) Apply(ctx context.Context, w *keyspace.Worker, record changel
 func (r *Registry) Sums() map[string]uint64 {
 	sums := map[string]uint64{}
 	for _, p := range r.kinds {
-		if !p.isUncompared {
-			sums["the "+p.name] = xxh3.Hash(p.kind.Snapshot())
+		if p.isUncompared {
+			continue
+		}
+		if snapshot := p.kind.Snapshot(); len(snapshot) != 0 { // an older node may lack a kind that is not in use
+			sums["the "+p.name] = xxh3.Hash(snapshot)
 		}
 	}
 	return sums

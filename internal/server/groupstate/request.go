@@ -213,24 +213,32 @@ func (st *State) proposePlan(w *keyspace.Worker, p plan) error {
 	if err := st.checkAccess(p.access); err != nil {
 		return err
 	}
+	if err := st.changeSettings(w, p.settings); err != nil { // nothing can fail after this
+		return err
+	}
+	return st.proposeAccess(w, p.access)
+}
+
+// changeSettings gives the group all of the values, or none.
+func (st *State) changeSettings(w *keyspace.Worker, values parameters) error {
 	var pairs []config.Pair
-	for _, name := range slices.Sorted(maps.Keys(p.settings)) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
 		if !isSetting(config.Lookup(name)) {
 			return fmt.Errorf("setting %s on the leader: %w", name, errNoSetting)
 		}
-		pairs = append(pairs, config.Pair{Name: name, Value: p.settings[name]})
+		pairs = append(pairs, config.Pair{Name: name, Value: values[name]})
 	}
 	err := st.engine.Cfg.Set(pairs, config.SetOptions{})
 	if err != nil { // the valid range of a parameter may depend on a later one
 		slices.Reverse(pairs)
 		err = st.engine.Cfg.Set(pairs, config.SetOptions{})
 	}
-	if err != nil { // nothing can fail after this
+	if err != nil {
 		return errors.New(strings.TrimPrefix(err.Error(), "ERR "))
 	}
 	isPlanned := func(name string) bool {
-		_, ok := p.settings[name]
+		_, ok := values[name]
 		return ok
 	}
-	return errors.Join(st.proposeSettings(w, isPlanned), st.proposeAccess(w, p.access))
+	return st.proposeSettings(w, isPlanned)
 }

@@ -37,10 +37,11 @@ type State struct {
 	users    users
 	settings settings
 	scripts  scripts
+	versions userVersions
 
 	initialUsersSum uint64
 
-	proposers struct{ users, settings, scripts, scriptCache *Proposer }
+	proposers struct{ users, versions, settings, scripts, scriptCache *Proposer }
 	commands  map[*cmdtable.Row]bool // see MayChange
 }
 
@@ -53,6 +54,7 @@ func New(e *engine.Engine, lua *scripting.Scripting, node Node, clients Clients)
 		scripts:  scripts{engine: e, lua: lua.Lua, group: map[string]bool{}},
 	}
 	st.proposers.users = st.Register("users", &st.users)
+	st.proposers.versions = st.Register("versions of the users", &st.versions)
 	st.proposers.settings = st.Register("settings", &st.settings)
 	st.proposers.scripts = st.Register("scripts", &st.scripts)
 	st.proposers.scriptCache = st.registerCache("cached scripts", scriptCache{lua.Lua})

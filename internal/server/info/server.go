@@ -192,4 +192,7 @@ func (t cpuTime) splitLike(suffix string, total time.Duration) cpuTime {
 
 func (o *Observer) infoCluster(i *infotext.Writer) {
 	i.Num("cluster_enabled", infotext.Flag(o.mode() == "cluster"))
+	if o.cfg.RaftCluster != "" {
+		i.Num("cluster_durable", 1)
+	}
 }

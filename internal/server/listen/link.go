@@ -41,12 +41,17 @@ func (p *Ports) DialLink(ctx context.Context, to Target) (*Link, error) {
 	if err != nil {
 		return nil, err
 	}
+	return NewLink(ctx, conn, to), nil
+}
+
+// NewLink is like DialLink, for a connection that is open already.
+func NewLink(ctx context.Context, conn net.Conn, to Target) *Link {
 	l := &Link{Conn: conn, Timeout: to.Timeout, address: to.Address}
 	l.replies, l.stopCloseOnCancel = resp.NewReader(l), context.AfterFunc(ctx, func() {
 		defer crash.Guard()
 		conn.Close()
 	})
-	return l, nil
+	return l
 }
 
 // Close implements net.Conn.

@@ -28,7 +28,7 @@ const logo = `
 func (n *node) showLogo() {
 	mode := "standalone"
 	switch {
-	case n.startCfg.ClusterEnabled:
+	case n.startCfg.AnswersAsCluster():
 		mode = "cluster"
 	case n.startCfg.Sentinel:
 		mode = "sentinel"

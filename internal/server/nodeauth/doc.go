@@ -17,4 +17,6 @@
 //
 // A host that is dialed can test guesses against the caller's proof. The remedy is a Password that is a random join
 // token. Without one, a member that is in touch with its leader waits for a stranger to call and give the first proof.
+//
+// The groups of a Cluster log in to each other in the same way, but keep the keys in their logs.
 package nodeauth

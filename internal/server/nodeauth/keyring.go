@@ -177,7 +177,10 @@ func (k *Keyring) roster() Roster {
 	return r
 }
 
+// MemberKey returns the key of a member, or nil if it is unknown.
+func (k *Keyring) MemberKey(id uint64) []byte { return k.currentRoster().Keys[id] }
+
 // Trusts reports whether a peer is a member, or this node itself.
 func (k *Keyring) Trusts(p Peer) bool {
-	return bytes.Equal(p.key, k.public) || k.currentRoster().trusts(p.ID, p.key)
+	return bytes.Equal(p.Key, k.public) || k.currentRoster().trusts(p.ID, p.Key)
 }

@@ -3,6 +3,8 @@ package nodeauth
 import (
 	"bytes"
 	"crypto/ed25519"
+	"crypto/hmac"
+	"crypto/sha256"
 	"crypto/tls"
 	"encoding/binary"
 	"encoding/json"
@@ -21,6 +23,20 @@ type Node struct {
 	Passwords func() ([]*Password, error)
 	// HasToken says that Passwords returns only a join token, which cannot be guessed.
 	HasToken bool
+	// Cluster is nil unless the other end may belong to another group.
+	Cluster *Cluster
+}
+
+// Cluster is a set of groups that trust each other. Their nodes learn each other's keys by other means than the login,
+// so an introduction lists only the keys that its sender accepts from the other end.
+type Cluster struct {
+	Name string
+	// Knows reports whether a key belongs to a node of the cluster. Only the answerer uses it.
+	Knows func(key []byte) bool
+	// Expected holds the keys that the caller knows for the group that it has dialed.
+	Expected [][]byte
+	// AcceptsStranger lets the caller give the first proof of a password to a node with another key.
+	AcceptsStranger bool
 }
 
 // Peer is the other end of a connection, once it has authenticated.
@@ -28,7 +44,9 @@ type Peer struct {
 	ID       uint64
 	Password *Password // the one that it has proved, or nil if the keys were enough
 	HasToken bool
-	key      []byte
+	// ViaCluster is set if it has logged in as a node of the cluster, and not as one of this group.
+	ViaCluster bool
+	Key        []byte
 }
 
 // A Refusal is the reason why a login has failed, other than an error of the connection. Its text may come from the
@@ -55,6 +73,7 @@ const (
 
 type introduction struct {
 	Group     string `json:"group"`
+	Cluster   string `json:"cluster,omitempty"` // set for a login as a node of the cluster
 	ID        uint64 `json:"id"`
 	Key       []byte `json:"key"`
 	Signature []byte `json:"signature"`
@@ -94,7 +113,7 @@ func (n Node) Call(conn *tls.Conn) (Peer, error) {
 	}
 	var sent, received proofs
 	for _, p := range passwords {
-		sent.Proofs = append(sent.Proofs, p.prove(l.statement(caller)))
+		sent.Proofs = append(sent.Proofs, l.prove(p, caller))
 	}
 	if err := l.send(sent); err != nil {
 		return Peer{}, err
@@ -105,7 +124,7 @@ func (n Node) Call(conn *tls.Conn) (Peer, error) {
 	if received.Error != "" {
 		return Peer{}, Refusal(received.Error)
 	}
-	password := findProven(passwords, l.statement(answerer), received.Proofs)
+	password := l.findProven(passwords, answerer, received.Proofs)
 	if password == nil {
 		return Peer{}, Refusal("it does not know the password")
 	}
@@ -116,7 +135,11 @@ func (n Node) Call(conn *tls.Conn) (Peer, error) {
 // leader has to take that risk, or two nodes that need each other would both wait.
 func (l *login) passwordsToProve() ([]*Password, error) {
 	passwords, err := l.Passwords()
-	if err != nil || l.HasToken || !l.Keys.isCurrent() || l.mine.Roster.trusts(l.theirs.ID, l.theirs.Key) {
+	acceptsStranger := !l.Keys.isCurrent()
+	if l.Cluster != nil {
+		acceptsStranger = l.Cluster.AcceptsStranger
+	}
+	if err != nil || l.HasToken || acceptsStranger || l.mine.Roster.trusts(l.theirs.ID, l.theirs.Key) {
 		return passwords, err
 	}
 	var known []*Password
@@ -163,7 +186,7 @@ func (n Node) Answer(conn *tls.Conn) (Peer, error) {
 	if err != nil {
 		return Peer{}, l.refuse(Refusal(err.Error()))
 	}
-	password := findProven(passwords, l.statement(caller), received.Proofs)
+	password := l.findProven(passwords, caller, received.Proofs)
 	if password == nil && n.HasToken {
 		return Peer{}, l.refuse(errWrongToken)
 	}
@@ -171,7 +194,7 @@ func (n Node) Answer(conn *tls.Conn) (Peer, error) {
 		return Peer{}, l.refuse(errWrongPassword)
 	}
 	peer := l.finish(password) // first, so that the caller's next connection finds its key known
-	return peer, l.send(proofs{Proofs: [][]byte{password.prove(l.statement(answerer))}})
+	return peer, l.send(proofs{Proofs: [][]byte{l.prove(password, answerer)}})
 }
 
 // introduce exchanges the introductions, and checks that the other end has the private key that it names.
@@ -185,23 +208,75 @@ func (n Node) introduce(conn *tls.Conn, role, otherRole string) (*login, error) 
 		return nil, err
 	}
 	l := &login{Node: n, conn: conn, binding: binding}
-	l.mine = introduction{
-		Group: n.Group, ID: n.ID, Key: n.Keys.public, Signature: ed25519.Sign(n.Keys.private, l.statement(role)),
-		Roster: n.Keys.currentRoster(), HasToken: n.HasToken,
+	if role == caller {
+		err = l.sendIntroduction(role)
 	}
-	if err := l.send(l.mine); err != nil {
-		return nil, err
+	if err == nil {
+		err = l.receive(&l.theirs)
 	}
-	if err := l.receive(&l.theirs); err != nil {
+	if err == nil && role == answerer {
+		err = l.sendIntroduction(role)
+	}
+	if err != nil {
 		return nil, err
 	}
 	switch t := &l.theirs; {
-	case t.Group != n.Group:
+	case t.Cluster != l.mine.Cluster:
+		return nil, Refusal(fmt.Sprintf("its raft-cluster is '%s', not '%s'", t.Cluster, l.mine.Cluster))
+	case t.Group != n.Group && t.Cluster == "":
 		return nil, Refusal(fmt.Sprintf("its raft-group is '%s', not '%s'", t.Group, n.Group))
 	case len(t.Key) != ed25519.PublicKeySize || !ed25519.Verify(t.Key, l.statement(otherRole), t.Signature):
 		return nil, Refusal("its signature is not valid for this connection, which may have been intercepted")
 	}
 	return l, nil
+}
+
+// sendIntroduction introduces this end. The caller decides whether the login is one within the cluster.
+func (l *login) sendIntroduction(role string) error {
+	l.mine = introduction{
+		Group: l.Group, ID: l.ID, Key: l.Keys.public, Signature: ed25519.Sign(l.Keys.private, l.statement(role)),
+		HasToken: l.HasToken,
+	}
+	var accepted [][]byte
+	switch {
+	case l.Cluster == nil || (role == answerer && l.theirs.Cluster == ""):
+		l.mine.Roster = l.Keys.currentRoster()
+		return l.send(l.mine)
+	case role == caller:
+		accepted = l.Cluster.Expected
+	case l.Cluster.Knows(l.theirs.Key):
+		accepted = [][]byte{l.theirs.Key}
+	}
+	l.mine.Cluster = l.Cluster.Name
+	l.mine.Roster.Keys = map[uint64][]byte{}
+	for i, key := range accepted {
+		l.mine.Roster.Keys[uint64(i)] = key
+	}
+	return l.send(l.mine)
+}
+
+// prove returns the proof of a password by the end with a role.
+func (l *login) prove(p *Password, role string) []byte {
+	salt := l.Group
+	if l.mine.Cluster != "" {
+		salt = "cluster " + l.mine.Cluster // the name of a group has no spaces
+	}
+	mac := hmac.New(sha256.New, p.key(salt))
+	mac.Write(l.statement(role))
+	return mac.Sum(nil)
+}
+
+// findProven returns the first password of which the end with a role has given a proof, or nil.
+func (l *login) findProven(passwords []*Password, role string, proofs [][]byte) *Password {
+	for _, p := range passwords {
+		want := l.prove(p, role)
+		for _, proof := range proofs {
+			if hmac.Equal(proof, want) {
+				return p
+			}
+		}
+	}
+	return nil
 }
 
 // statement returns what the end with a role signs and proves. TLS then protects all else that it sends.
@@ -217,10 +292,13 @@ func (l *login) finish(password *Password) Peer {
 	if password != nil {
 		password.holders.Store(string(l.theirs.Key), true)
 	}
-	if l.Keys.learn(&l.theirs) {
+	viaCluster := l.mine.Cluster != ""
+	if !viaCluster && l.Keys.learn(&l.theirs) {
 		_ = l.Keys.Save() // the owner of the Keyring tries again, and reports the error
 	}
-	return Peer{ID: l.theirs.ID, Password: password, HasToken: l.theirs.HasToken, key: l.theirs.Key}
+	return Peer{
+		ID: l.theirs.ID, Password: password, HasToken: l.theirs.HasToken, ViaCluster: viaCluster, Key: l.theirs.Key,
+	}
 }
 
 func (l *login) refuse(reason Refusal) error {

@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	right = NewPassword("g", "right")
-	wrong = NewPassword("g", "wrong")
+	right = NewPassword("right")
+	wrong = NewPassword("wrong")
 )
 
 // testNode is a Node with its stored keyring.
@@ -117,7 +117,7 @@ func TestPasswords(t *testing.T) {
 	wantLogin(t, newNode(1, wrong, right), newNode(2, right), true)
 	wantLogin(t, newNode(1, wrong), newNode(2, right), false)
 	wantLogin(t, newNode(1), newNode(2), false)
-	wantLogin(t, newNode(1, NewPassword("g", "")), newNode(2, right), false)
+	wantLogin(t, newNode(1, NewPassword("")), newNode(2, right), false)
 }
 
 func TestMemberLetsAStrangerProveFirst(t *testing.T) {
@@ -128,7 +128,7 @@ func TestMemberLetsAStrangerProveFirst(t *testing.T) {
 	wantLogin(t, member, stranger, true)
 
 	// Having known one password does not earn a proof of the next.
-	next := NewPassword("g", "next")
+	next := NewPassword("next")
 	member.setPasswords(next)
 	stranger.setPasswords(next)
 	wantLogin(t, member, stranger, false)

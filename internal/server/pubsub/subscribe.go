@@ -61,7 +61,7 @@ type Broker struct {
 	Pubsub *channels.Registry
 	topics []*topics // indexed by event loop
 	// ForwardToCluster sends a message to the other cluster nodes. It may be nil.
-	ForwardToCluster func(kind channels.Kind, channel, payload []byte)
+	ForwardToCluster func(publisher *engine.Session, kind channels.Kind, channel, payload []byte)
 
 	// MayWatch reports whether a user may receive the events of a live query (FT.WATCH). It is called with the gate
 	// held exclusively.
@@ -173,7 +173,7 @@ func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels
 	}
 	c.Int(b.Publish(s.Loop, kind, c.Args[1], c.Args[2]))
 	if b.ForwardToCluster != nil {
-		b.ForwardToCluster(kind, c.Args[1], c.Args[2])
+		b.ForwardToCluster(s, kind, c.Args[1], c.Args[2])
 	}
 	if b.engine.Changes.Replicating && c.Cfg.Failover() != config.ByGossip { // the cluster bus reaches replicas too
 		c.W.LogTo = keyspace.ToReplicas

@@ -57,6 +57,7 @@ type Bus struct {
 	// timeout is the time after which a silent connection counts as lost. It is long, because Raft has its own timers.
 	timeout   time.Duration
 	encrypted atomic.Bool
+	cluster   *nodeauth.Cluster // see OpenToCluster; nil outside a cluster
 
 	ctx        context.Context
 	goroutines sync.WaitGroup
@@ -84,6 +85,22 @@ func New(ctx context.Context, cfg Config, host Host, network Network, log *logfi
 	b.passwords.Store(new([]*nodeauth.Password))
 	b.Handle(Messages, LoggedIn, b.receiveMessages)
 	return b
+}
+
+// OpenToCluster lets the nodes of other groups with the same raft-cluster use the services for Shards. They need a
+// password unless knows, which any goroutine may call, accepts their keys. It must be called before Start.
+func (b *Bus) OpenToCluster(name string, knows func(key []byte) bool) {
+	b.cluster = &nodeauth.Cluster{Name: name, Knows: func(key []byte) bool {
+		return knows(key) || b.currentKeys().Trusts(nodeauth.Peer{Key: key})
+	}}
+}
+
+// MemberKey returns the public key of a member of this group, or nil if it is unknown.
+func (b *Bus) MemberKey(id uint64) []byte {
+	if b.keys.Load() == nil {
+		return nil
+	}
+	return b.currentKeys().MemberKey(id)
 }
 
 // Listen opens the bus port.

@@ -58,7 +58,7 @@ func startNode(t *testing.T, id uint64, password string) *testNode {
 		t.Fatal(err)
 	}
 	t.Cleanup(n.bus.Close)
-	n.target = Target{fmt.Sprint("127.0.0.1:1@", n.bus.listeners[0].Addr().(*net.TCPAddr).Port), id}
+	n.target = Target{Address: fmt.Sprint("127.0.0.1:1@", n.bus.listeners[0].Addr().(*net.TCPAddr).Port), ID: id}
 	n.bus.SetCredentials(nodeauth.NewKeyring(func([]byte) error { return nil }), []string{password})
 	n.bus.Start()
 	return n
@@ -97,7 +97,7 @@ func TestServices(t *testing.T) {
 	a.wantResult(t, b.target, "open", "", "served")
 	a.wantResult(t, b.target, "open", "not\nnow", "refused: not?now")
 	a.wantResult(t, b.target, "other", "", "no service 'other'")
-	a.wantResult(t, Target{b.target.Address, 3}, "open", "", "not 0000000000000003")
+	a.wantResult(t, Target{Address: b.target.Address, ID: 3}, "open", "", "not 0000000000000003")
 	startNode(t, 3, "guess").wantResult(t, b.target, "open", "", "wrong password")
 }
 

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -101,6 +102,28 @@ func (c *Conn) Write(p []byte) (int, error) { return c.wire.Write(p) }
 func (c *Conn) Close() {
 	c.bus.links.remove(c.link)
 	c.link.close()
+}
+
+// Stream returns the connection without its timeouts and its buffer, for a protocol that has its own. No data may be
+// on its way yet, and c must not be used any more. The channel is closed when the connection is.
+func (c *Conn) Stream() (conn net.Conn, closed <-chan struct{}) {
+	_ = c.wire.SetDeadline(time.Time{}) // the next read reports a closed connection
+	done := make(chan struct{})
+	return stream{c.wire.Conn, sync.OnceFunc(func() {
+		c.Close()
+		close(done)
+	})}, done
+}
+
+type stream struct {
+	net.Conn
+	close func()
+}
+
+// Close implements net.Conn.
+func (s stream) Close() error {
+	s.close()
+	return nil
 }
 
 // LocalAddr returns the address of this end.

@@ -36,7 +36,7 @@ func (b *Bus) SetToken(text string) {
 	if text == "" {
 		b.token.Store(nil)
 	} else {
-		b.token.Store(nodeauth.NewPassword(b.cfg.Group, text))
+		b.token.Store(nodeauth.NewPassword(text))
 	}
 }
 
@@ -74,10 +74,16 @@ func (b *Bus) saveKeys() {
 // self returns this node's end of a link.
 func (b *Bus) self(l *link) nodeauth.Node {
 	token := b.token.Load()
-	return nodeauth.Node{
+	n := nodeauth.Node{
 		Group: b.cfg.Group, ID: b.host.ID(), Keys: b.currentKeys(), HasToken: token != nil,
 		Passwords: func() ([]*nodeauth.Password, error) { return b.passwordsFor(l, token) },
 	}
+	if l.address == "" {
+		n.Cluster = b.cluster
+	} else if l.shard != nil {
+		n.Cluster = &nodeauth.Cluster{Name: b.cluster.Name, Expected: l.shard.Keys, AcceptsStranger: l.shard.MayBeNew}
+	}
+	return n
 }
 
 // passwordsFor returns the passwords that are valid on a link, or the reason why there is none.
@@ -167,7 +173,7 @@ func (b *Bus) setPasswords(texts []string) {
 		if i := slices.IndexFunc(old, hasText); i >= 0 {
 			list = append(list, old[i])
 		} else {
-			list = append(list, nodeauth.NewPassword(b.cfg.Group, text))
+			list = append(list, nodeauth.NewPassword(text))
 		}
 	}
 	b.passwords.Store(&list)

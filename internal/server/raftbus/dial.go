@@ -18,6 +18,15 @@ import (
 type Target struct {
 	Address string // as in raft-nodes
 	ID      uint64 // 0 for whichever node is there
+	// Shard is nil unless the service is one for Shards.
+	Shard *Shard
+}
+
+// Shard describes the group of a Target in a cluster.
+type Shard struct {
+	Keys [][]byte // of its nodes, as far as they are known
+	// MayBeNew allows a node with another key, which then gets a proof of the password before it has given one.
+	MayBeNew bool
 }
 
 // Dial connects to a service, and returns when its Handler has accepted the request, which is sent as JSON. The
@@ -27,6 +36,7 @@ func (b *Bus) Dial(ctx context.Context, to Target, service string, request any) 
 	if err != nil {
 		return nil, err
 	}
+	l.shard = to.Shard
 	batcher := &recordBatcher{Conn: l.tcp}
 	l.tcp = batcher
 	c, err := b.open(ctx, l, to.ID, service, request)

@@ -1,6 +1,6 @@
-// Package raftbus connects the nodes of a Raft group. It resolves their names, has both ends of each connection log in,
-// and closes a connection when its login would no longer succeed. It knows nothing of the server beyond Host and
-// Network, and keeps working while a command blocks the server.
+// Package raftbus connects the nodes of a Raft group, and the groups of a cluster. It resolves their names, has both
+// ends of each connection log in, and closes a connection when its login would no longer succeed. It knows nothing of
+// the server beyond Host and Network, and keeps working while a command blocks the server.
 //
 // Each connection belongs to one service. Messages is built in, and carries what Bus.Send is given. Others, such as
 // snapshots, relayed clients and verification, are registered with Bus.Handle and reached with Bus.Dial.

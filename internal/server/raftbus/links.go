@@ -19,6 +19,7 @@ type link struct {
 
 	address, host string // what this node has dialed; "" if it has accepted the connection
 	dialedAt      time.Time
+	shard         *Shard // of the Target that this node has dialed
 
 	wantsCertificates bool // this node had tls-replication
 	certified         bool // both ends have shown a certificate
@@ -115,7 +116,7 @@ func (b *Bus) watchLinks() {
 // whyObsolete returns the reason to close a link, or "".
 func (b *Bus) whyObsolete(l *link) string {
 	switch {
-	case !b.accepts(l.peer.Password) && !b.currentKeys().Trusts(l.peer):
+	case !b.accepts(l.peer.Password) && !b.trusts(l.peer):
 		return "that node is not a member, and has not proved the current password or token"
 	case l.wantsCertificates != b.Encrypted():
 		return "tls-replication has changed"
@@ -124,6 +125,14 @@ func (b *Bus) whyObsolete(l *link) string {
 		return "the node there is not the member at " + l.address
 	}
 	return ""
+}
+
+// trusts reports whether the key of a peer suffices for the kind of login that it has made.
+func (b *Bus) trusts(p nodeauth.Peer) bool {
+	if p.ViaCluster {
+		return b.cluster.Knows(p.Key)
+	}
+	return b.currentKeys().Trusts(p)
 }
 
 // followName closes a link once its host name leads to another IP address, and a node logs in there. A wrong answer

@@ -17,6 +17,8 @@ const (
 	Members Audience = iota
 	// LoggedIn also includes those that have proved a password. A node that is joining knows no members yet.
 	LoggedIn
+	// Shards are the nodes that have logged in as nodes of the cluster. They may use no other services.
+	Shards
 )
 
 // A Handler serves a connection that another node has dialed. It must call Conn.Accept before it reads or writes. If it
@@ -41,6 +43,8 @@ func (b *Bus) dispatch(c *Conn, h handshake) error {
 		return fmt.Errorf("its parameter databases is %d, not %d", b.cfg.Databases, h.Databases)
 	case !ok:
 		return fmt.Errorf("it has no service '%s'", Printable(h.Service))
+	case c.link.peer.ViaCluster != (s.audience == Shards):
+		return fmt.Errorf("the service '%s' needs another kind of login", h.Service)
 	case s.audience == Members && !b.currentKeys().Trusts(c.link.peer):
 		return fmt.Errorf("only a member may use the service '%s'", h.Service)
 	}

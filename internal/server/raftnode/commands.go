@@ -47,6 +47,7 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 		"RESOLVE <host:port>", "End a dispute that VERIFY has found, by giving all nodes the data of that node.",
 		"RECOVER [<group-name>]", "Rebuild a group that has lost its majority for good, or in which no node has "+
 			"intact data. Without the name, only say what may be lost.",
+		"ACCEPT-LOSS", "Let the slots move again that a recovered shard of a cluster may have lost keys of.",
 	)
 }
 
@@ -66,7 +67,7 @@ func (g *Group) replyLater(s *engine.Session, c *command.Ctx, operation func() e
 	s.ReplyLater(c, func() []byte {
 		var reply resp.Writer
 		if err := operation(); err != nil {
-			reply.Error(g.errorReply(err))
+			reply.Error(g.ErrorReply(err))
 		} else {
 			reply.OK()
 		}
@@ -74,8 +75,8 @@ func (g *Group) replyLater(s *engine.Session, c *command.Ctx, operation func() e
 	})
 }
 
-// errorReply returns the reply for an operation that has failed.
-func (g *Group) errorReply(err error) string {
+// ErrorReply returns the reply for an operation that has failed.
+func (g *Group) ErrorReply(err error) string {
 	if leader := clientAddress(g.state.Load().Leader); errors.Is(err, raftgroup.ErrNotLeader) && leader != "" {
 		err = fmt.Errorf("%w; send the command to %s", err, leader)
 	}

@@ -50,3 +50,26 @@ func (g *Group) isOutOfTouch(maxAge time.Duration) bool {
 	last := g.inTouchAt()
 	return last == 0 || now()-last > max(maxAge, 2*g.timeout) // a healthy follower may lag by two election timeouts
 }
+
+// preferenceTimeouts is the number of election timeouts for which a node with raft-prefer-leader must have been healthy
+// before it is given the leadership. A node that keeps failing thus cannot keep interrupting the clients.
+const preferenceTimeouts = 60
+
+// yieldToPreferred makes this node, whenever it leads, hand over to one with raft-prefer-leader.
+func (g *Group) yieldToPreferred() {
+	healthyChecks := map[string]int{} // in a row, by address
+	for !g.cfg.RaftPreferLeader && g.sleep(g.timeout) {
+		s, previous := g.status.Load(), healthyChecks
+		healthyChecks = map[string]int{}
+		for _, m := range s.Members {
+			if s.Role != raftgroup.Leader || !m.Traits.PrefersToLead || !m.Healthy {
+				continue
+			}
+			healthyChecks[m.Address] = previous[m.Address] + 1
+			if healthyChecks[m.Address] > preferenceTimeouts && g.health.isUndisturbed() {
+				delete(healthyChecks, m.Address) // if the transfer fails, the next one waits as long
+				g.withNode(func(n *raftgroup.Node) { _ = n.Transfer(m.Address) })
+			}
+		}
+	}
+}

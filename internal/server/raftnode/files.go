@@ -59,7 +59,7 @@ func (g *Group) refuseFiles(s *engine.Session) string {
 		return "NOPERM This command also needs the permission for ACL SETUSER"
 	case s.Via() == engine.ProxyPort:
 		return "ERR a proxy port may lead to another node's files; use the node's own port"
-	case stateHost{g}.IsBehind(): // the group may even have revoked the client's password
+	case g.IsBehind(): // the group may even have revoked the client's password
 		return "MASTERDOWN This node has not caught up with its Raft group. See RAFT STATUS."
 	}
 	return ""
@@ -150,7 +150,7 @@ func (g *Group) watchFiles() {
 	const interval = 5 * time.Second
 	last := new(groupstate.Files) // nil while the files cannot be read
 	for g.sleep(g.timeout / 2) {
-		if (stateHost{g}).IsBehind() {
+		if g.IsBehind() {
 			continue
 		}
 		files, err := g.Shared.ReadFiles(last)
@@ -207,7 +207,7 @@ func (g *Group) rescue(w *keyspace.Worker, password string) error {
 	defer w.Exclusively(func() { g.Shared.SetLocalRescue("") })
 	err := errors.New("this node has not caught up with a leader")
 	for deadline := now() + time.Minute; err != nil && g.sleep(time.Second/2) && now() < deadline; {
-		if (stateHost{g}).IsBehind() {
+		if g.IsBehind() {
 			w.Exclusively(func() { g.Shared.SetLocalRescue(password) })
 		} else {
 			_, err = g.submit(g.Shared.RescueRequest(password))

@@ -13,6 +13,7 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/layout"
+	"vermilion/internal/observe/infotext"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/changelog"
 	"vermilion/internal/server/discovery"
@@ -57,6 +58,16 @@ type Indexes interface {
 	RequireComplete()
 }
 
+// Shard is the group's part in a cluster of several groups.
+type Shard interface {
+	// Problem returns what is wrong with the cluster, or "". Any goroutine may call it.
+	Problem() string
+	// Info adds fields to the Raft section of INFO.
+	Info(i *infotext.Writer)
+	// IsMovingSlots reports whether a slot migration is running. Any goroutine may call it.
+	IsMovingSlots() bool
+}
+
 // Group is the subsystem that makes the server a node of a Raft group.
 type Group struct {
 	engine  *engine.Engine
@@ -75,6 +86,7 @@ type Group struct {
 
 	Discovery *discovery.Service
 	Shared    *groupstate.State // further kinds of state are registered here
+	Shard     Shard             // set before the server starts
 	health    health
 
 	timings     timings
@@ -151,7 +163,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	e.Changes.SetResumable(true)
 	e.Conditions.Set(engine.DataUnconfirmed, true)
 	e.Become(engine.Role{IsReplica: true})
-	g.Discovery = discovery.New(e, g.broker, g.topology)
+	g.Discovery = discovery.New(e, g.broker, g.Topology)
 	e.Bind(g.raftHandlers())
 	g.refuseLocalChanges()
 	g.guardSubscriptions()
@@ -165,6 +177,9 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	e.Wrap("config|rewrite", g.withCurrentNodes)
 	return g
 }
+
+// Bus returns the node's connections, on which further services can be registered before Start.
+func (g *Group) Bus() *raftbus.Bus { return g.bus }
 
 // DurableLog returns the log for which the leader holds its replies.
 func (g *Group) DurableLog() engine.DurableLog { return &g.leaderLog }
@@ -255,6 +270,7 @@ func (g *Group) Start(hasData bool) error {
 	g.spawn(g.verifier.RunPasses)
 	g.spawn(g.verifier.RunChecks)
 	g.spawn(g.watchPeers)
+	g.spawn(g.yieldToPreferred)
 	g.spawn(g.releaseSubscribers)
 	g.spawn(g.checkpointUsers)
 	g.spawn(g.watchFiles)
@@ -287,13 +303,13 @@ func (g *Group) supervise(m *member) {
 			err = m.start(false)
 		}
 		if err != nil {
-			g.exit(err)
+			g.Exit(err)
 		}
 	}
 }
 
-// exit ends the process after an error that the node cannot recover from. The other nodes take over.
-func (g *Group) exit(err error) {
+// Exit ends the process after an error that the node cannot recover from. The other nodes take over.
+func (g *Group) Exit(err error) {
 	g.log.Warningf("This Raft node cannot continue: %v. Exiting.", err)
 	os.Exit(1)
 }

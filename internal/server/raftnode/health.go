@@ -164,6 +164,11 @@ func (m *member) Trouble() string {
 	return ""
 }
 
+// isUndisturbed reports whether a change of the leader would end neither a slot migration nor an operator's pause.
+func (h *health) isUndisturbed() bool {
+	return !h.group.Shard.IsMovingSlots() && !h.group.engine.Conditions.Any(engine.IsPaused)
+}
+
 // noteScript is called again and again while a script runs. The node counts as busy until shortly after the last call
 // for a slow one. Its tasks would not show that while the group is idle.
 func (h *health) noteScript(running time.Duration) {

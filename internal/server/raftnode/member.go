@@ -63,6 +63,7 @@ func (m *member) start(hasData bool) error {
 		Capacity: g.space.StripeCapacity(), OnRoundTrip: g.timings.addRoundTrip,
 		MayFound: m.identity.MayFound, HasData: hasData, UsersSum: g.Shared.InitialUsersSum(),
 		NewHistory: replication.NewID,
+		Traits:     raftgroup.Traits{Cluster: g.cfg.RaftCluster, PrefersToLead: g.cfg.RaftPreferLeader},
 	}, m.wal, m)
 	if err != nil {
 		return fmt.Errorf("reading the Raft log in %s: %w", g.dir.Path, err)
@@ -191,7 +192,7 @@ func (m *member) save(updates []wal.Update) bool {
 		}
 		switch {
 		case errors.Is(err, wal.ErrSyncFailed): // the kernel may have dropped the data, so a retry proves nothing
-			g.exit(err)
+			g.Exit(err)
 		case err == nil && g.diskError.Swap(nil) != nil:
 			g.log.Warningf("The Raft log can be written again")
 			return true

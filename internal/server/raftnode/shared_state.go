@@ -14,11 +14,11 @@ import (
 type stateHost struct{ *Group }
 
 // History implements groupstate.Node.
-func (h stateHost) History() string { return h.history }
+func (g *Group) History() string { return g.history }
 
 // IsBehind implements groupstate.Node.
-func (h stateHost) IsBehind() bool {
-	return h.engine.Conditions.Any(engine.NotLeader) && !(h.state.Load().Readable && h.status.Load().CaughtUp)
+func (g *Group) IsBehind() bool {
+	return g.engine.Conditions.Any(engine.NotLeader) && !(g.state.Load().Readable && g.status.Load().CaughtUp)
 }
 
 // RefuseChange implements groupstate.Node.

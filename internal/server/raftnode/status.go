@@ -23,7 +23,7 @@ func (g *Group) problem() string {
 	if err := g.diskError.Load(); err != nil {
 		problems = []string{fmt.Sprintf("this node cannot write its log: %v", *err)}
 	}
-	problems = append(problems, g.verifier.Ledger.Problem())
+	problems = append(problems, g.verifier.Ledger.Problem(), g.Shard.Problem())
 	return strings.Join(slices.DeleteFunc(problems, func(p string) bool { return p == "" }), "; ")
 }
 
@@ -49,6 +49,9 @@ func formatID(id uint64) string {
 	}
 	return fmt.Sprintf("%016x", id)
 }
+
+// NodeID returns the ID by which SENTINEL and CLUSTER know a member. Tools abbreviate IDs to their first digits.
+func NodeID(id uint64) string { return fmt.Sprintf("%016x%024d", id, 0) }
 
 // roleOf returns the role of a member in RAFT STATUS and INFO.
 func roleOf(m *raftgroup.MemberStatus) string {
@@ -162,10 +165,11 @@ func (g *Group) Info(i *infotext.Writer) {
 	g.verifier.Info(i)
 	i.Num("raft_stripe_max_size", g.stripeLimit.Load())
 	g.timings.info(i)
+	g.Shard.Info(i)
 }
 
-// topology returns the group as SENTINEL and CLUSTER describe it.
-func (g *Group) topology() discovery.Topology { return topologyOf(g.cfg.RaftGroup, g.status.Load()) }
+// Topology returns the group as SENTINEL and CLUSTER describe it.
+func (g *Group) Topology() discovery.Topology { return topologyOf(g.cfg.RaftGroup, g.status.Load()) }
 
 func topologyOf(name string, s *raftgroup.Status) discovery.Topology {
 	t := discovery.Topology{Name: name, Term: s.Term, Self: -1, Leader: -1}
@@ -188,8 +192,8 @@ func topologyOf(name string, s *raftgroup.Status) discovery.Topology {
 			t.Leader = len(t.Nodes)
 		}
 		t.Nodes = append(t.Nodes, discovery.Node{
-			ID:   formatID(m.ID) + "000000000000000000000000", // tools abbreviate IDs to their first digits
-			Host: a.Host, Port: a.Port, Reachable: m.Reachable, Voter: m.Voter, Offset: m.Offset,
+			ID: NodeID(m.ID), Host: a.Host, Port: a.Port, BusPort: a.BusPort,
+			Reachable: m.Reachable, Voter: m.Voter, Offset: m.Offset,
 		})
 	}
 	return t

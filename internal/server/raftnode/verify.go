@@ -24,7 +24,7 @@ func (g *Group) raftVerify(s *engine.Session, c *command.Ctx) {
 	reply := resp.Writer{Proto: c.Proto}
 	s.ReplyLater(c, func() []byte {
 		if err := g.verifier.Verify(&reply); err != nil {
-			reply.Error(g.errorReply(err))
+			reply.Error(g.ErrorReply(err))
 		}
 		return reply.Buf
 	})

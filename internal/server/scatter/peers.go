@@ -101,17 +101,25 @@ func (p *Peers) Close() {
 const dialTimeout = 5 * time.Second
 
 // Dial opens an authenticated connection to another node, which lasts until ctx is done. The connection does not count
-// toward the connection limits. Nodes authenticate with a shared cluster secret. Dial retries if the secret is
+// toward the connection limits. Nodes that gossip authenticate with a shared secret. Dial retries if that is
 // rejected, because it takes a moment after CLUSTER MEET for the nodes to agree on one.
 func (p *Peers) Dial(ctx context.Context, node *Node) (*listen.Link, error) {
+	id := node.ID
+	isAlive := func() bool { return p.isReachable(id) }
+	if dial := p.engine.Hooks.DialPeer; dial != nil {
+		l, err := dial(ctx, id)
+		if err == nil {
+			l.PeerAlive = isAlive
+		}
+		return l, err
+	}
 	target := listen.Target{Address: node.address, TLS: node.tls, Timeout: dialTimeout}
 	for began := time.Now(); ; time.Sleep(dialTimeout / 50) {
 		l, err := p.engine.Ports.DialLink(ctx, target)
 		if err != nil {
 			return nil, err
 		}
-		id := node.ID
-		l.PeerAlive = func() bool { return p.isReachable(id) }
+		l.PeerAlive = isAlive
 		secret := p.engine.Hooks.ClusterSecret()
 		reply, err := l.Do([]byte(listen.InternalGreeting + secret))
 		if err == nil && !reply.IsError() {

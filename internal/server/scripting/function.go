@@ -8,6 +8,7 @@ import (
 	"vermilion/internal/base/version"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
+	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/script"
 	"vermilion/internal/server/engine"
@@ -275,6 +276,27 @@ func functionHelp(_ *engine.Session, c *command.Ctx) {
 		"RESTORE <payload> [FLUSH|APPEND|REPLACE]",
 		"Load the libraries in a payload. APPEND (the default) adds them, FLUSH first deletes all libraries, "+
 			"and REPLACE overwrites libraries with the same name.")
+}
+
+// StageLibraries loads the libraries of another server, and those of this one that have other names. install, whose
+// worker must hold the gate exclusively, makes them this server's libraries and propagates that.
+func (g *Scripting) StageLibraries(codes [][]byte) (install func(w *keyspace.Worker), err error) {
+	staged, options := g.Lua.NewLibraries(), g.loadOptions(true)
+	options.Replace = true
+	all := g.LibraryCodes()
+	for _, code := range codes {
+		all = append(all, string(code))
+	}
+	for _, code := range all {
+		if _, err := g.Lua.LoadLibrary(staged, code, options); err != nil {
+			return nil, err
+		}
+	}
+	return func(w *keyspace.Worker) {
+		g.Lua.Replace(staged)
+		payload := rdb.FunctionPayload(g.LibraryCodes(), rdb.WriteOptions{})
+		w.Log(0, []byte("FUNCTION"), []byte("RESTORE"), payload, []byte("FLUSH"))
+	}, nil
 }
 
 // LibraryCodes returns the source code of all libraries, for RDB and AOF files.

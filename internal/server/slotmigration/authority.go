@@ -2,6 +2,7 @@ package slotmigration
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"vermilion/internal/command"
@@ -16,7 +17,10 @@ import (
 //
 // The rest of this file has the steps with which an Authority completes a migration.
 type Authority interface {
-	// PrepareImport marks slots as stale because their keys are about to arrive from the node source.
+	// BeginExport returns an error if the slots may not leave this node. The previous export has ended by then.
+	BeginExport(w *keyspace.Worker, move *Move) error
+	// PrepareImport marks slots as stale because their keys are about to arrive from the node source. After an error
+	// that wraps ErrBehind, the source tries again.
 	PrepareImport(w *keyspace.Worker, slots *layout.SlotSet, source string) error
 	// ImportStarted is called when s has become an import session. It may delay the reply to the source.
 	ImportStarted(s *engine.Session, ranges []layout.Range, source string)
@@ -41,6 +45,9 @@ type Authority interface {
 	// MarkTrimmed records that the keys of stale slots have been deleted.
 	MarkTrimmed(w *keyspace.Worker, slots []int)
 }
+
+// ErrBehind reports that the target of a migration has yet to learn what the source knows about the cluster.
+var ErrBehind = errors.New("this node's view of the cluster may be out of date")
 
 // PauseTimeout returns the maximum duration of the write pause. The caller must hold the gate.
 func (m *Manager) PauseTimeout() time.Duration {
@@ -148,14 +155,22 @@ func (j *Export) ReportUnresolved(cause error) {
 // Move returns the migration. The caller must not modify it.
 func (imp *Import) Move() *Move { return &imp.task.Move }
 
-// Commit calls accept if the import is intact. If accept succeeds, the import lasts until End is called. The gate must
-// be held exclusively.
-func (imp *Import) Commit(accept func() error) error {
+// Err returns nil if the import is intact. The caller must hold the gate.
+func (imp *Import) Err() error {
 	if imp.session.IsClosed() { // this node may already have told the source that it will never take the slots
 		return FailureReason("Connection lost to source")
 	}
 	if imp.broken.Load() {
 		return errBroken
+	}
+	return nil
+}
+
+// Commit calls accept if the import is intact. If accept succeeds, the import lasts until End is called. The gate must
+// be held exclusively.
+func (imp *Import) Commit(accept func() error) error {
+	if err := imp.Err(); err != nil {
+		return err
 	}
 	err := accept()
 	imp.manager.updateTask(func() { imp.task.committed = err == nil })

@@ -20,5 +20,6 @@
 // A target that receives CLUSTER MIGRATION IMPORT starts the migration by sending the subcommand SEND to the source.
 //
 // This package only moves keys. It learns about the cluster from a [layout.Layout], and leaves the decision about the
-// owner to an [Authority]. Package cutover is the Authority of a cluster that gossips.
+// owner to an [Authority]. Package cutover is the Authority of a cluster that gossips, and package raftcluster that of
+// a cluster of Raft groups, whose nodes connect over the Raft bus instead.
 package slotmigration

@@ -42,10 +42,16 @@ const errIdleTimeout = FailureReason("Timed out after too long with no interacti
 
 var errNoNode = errors.New("the node is no longer known")
 
-// dial connects to the node with the given ID and authenticates as a replica would. peerRole is that node's role in the
-// migration, "target" or "source".
+// dial connects to the node with the given ID. A node that gossips authenticates as a replica would. peerRole is the
+// other node's role in the migration, "target" or "source".
 func (m *Manager) dial(ctx context.Context, id, peerRole string) (l link, err error) {
 	l.peerRole = peerRole
+	if dial := m.engine.Hooks.DialPeer; dial != nil {
+		if l.Link, err = dial(ctx, id); err != nil {
+			return l, fmt.Errorf("connect to node %s: %w", id, err)
+		}
+		return l, m.engine.WithGate(func(*keyspace.Worker) { l.Timeout = m.linkTimeout() })
+	}
 	var addr config.Master
 	var login []string
 	var target listen.Target
@@ -57,7 +63,7 @@ func (m *Manager) dial(ctx context.Context, id, peerRole string) (l link, err er
 				addr.Port = n.Peer.TLSPort
 			}
 		}
-		target = listen.Target{TLS: cfg.TlsReplication, Timeout: time.Duration(cfg.ReplTimeout) * time.Second}
+		target = listen.Target{TLS: cfg.TlsReplication, Timeout: m.linkTimeout()}
 		if cfg.Masterauth != "" {
 			login = []string{"AUTH", cfg.Masterauth}
 			if cfg.Masteruser != "" {
@@ -84,6 +90,9 @@ func (m *Manager) dial(ctx context.Context, id, peerRole string) (l link, err er
 	}
 	return l, nil
 }
+
+// linkTimeout returns the limit for each read and write. The caller must hold the gate.
+func (m *Manager) linkTimeout() time.Duration { return time.Duration(m.cfg.ReplTimeout) * time.Second }
 
 // receive reads a reply. An error reply is returned as a PeerError.
 func (l link) receive() (resp.Value, error) {

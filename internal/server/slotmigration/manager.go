@@ -157,6 +157,13 @@ func (m *Manager) overlapping(slots *layout.SlotSet, ignoredTask *task) *task {
 	return m.tasks[i]
 }
 
+// IsBusy reports whether any migration is active.
+func (m *Manager) IsBusy() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.ContainsFunc(m.tasks, func(t *task) bool { return !t.finished() })
+}
+
 // IsMigrating reports whether slot is part of an active migration.
 func (m *Manager) IsMigrating(slot int) bool {
 	slots := layout.SetOf([]layout.Range{{From: slot, To: slot}})

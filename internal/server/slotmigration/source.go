@@ -1,6 +1,7 @@
 package slotmigration
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -101,7 +102,11 @@ func (j *Export) run() error {
 		return j.ctx.Err()
 	}
 	j.manager.setPhase(j.task, phaseConnecting, "")
-	var err error
+	var refusal error
+	err := j.manager.Exclusively(func(w *keyspace.Worker) { refusal = j.manager.Authority.BeginExport(w, j.Move()) })
+	if err != nil || refusal != nil {
+		return cmp.Or(err, refusal)
+	}
 	if j.link, err = j.manager.dial(j.ctx, j.task.Target, "target"); err != nil {
 		return err
 	}

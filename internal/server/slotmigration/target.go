@@ -2,6 +2,7 @@ package slotmigration
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -93,6 +94,9 @@ func (m *Manager) handleBring(s *engine.Session, c *command.Ctx) {
 	}
 	err := m.Authority.PrepareImport(c.W, &slots, source)
 	switch {
+	case errors.Is(err, ErrBehind):
+		c.Error("TRYAGAIN " + err.Error())
+		return
 	case err != nil:
 		c.Error("ERR " + err.Error())
 		return

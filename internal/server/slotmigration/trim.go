@@ -20,12 +20,14 @@ type trimStats struct {
 	started, completed, canceled atomic.Int64 // trims since startup; a trim is canceled if the node becomes a replica
 	// number of keys that the latest trim has to delete, and has deleted so far
 	keys, deleted atomic.Int64
+	committed     int64 // see paceTrim; used only by the goroutine that trims
 }
 
 func (s *trimStats) begin(keys int) {
 	s.started.Add(1)
 	s.keys.Store(int64(keys))
 	s.deleted.Store(0)
+	s.committed = 0
 }
 
 func (s *trimStats) end(completed bool) {
@@ -85,7 +87,8 @@ func (m *Manager) trimSlot(slot int) bool {
 		for cursor, more := uint64(0), true; more; {
 			isReplica, paused := false, false
 			err := m.engine.WithGate(func(w *keyspace.Worker) {
-				isReplica, paused = m.engine.IsReplica(), m.engine.Pause.Kind != engine.NotPaused
+				isReplica = m.engine.IsReplica()
+				paused = m.engine.Pause.Kind != engine.NotPaused || m.engine.LacksLease()
 				more = !isReplica && m.engine.Slots.Owner[slot] != m.engine.Slots.Self
 				if more && !paused {
 					w.ReadClock()
@@ -97,10 +100,23 @@ func (m *Manager) trimSlot(slot int) bool {
 			if err == nil && paused && more { // data must not change during a client pause
 				err = m.Sleep(time.Millisecond)
 			}
-			if err != nil || isReplica {
+			if err != nil || isReplica || !m.paceTrim() {
 				return false
 			}
 		}
 	}
 	return true
+}
+
+// paceTrim now and then waits until the deletions have committed, so that the writes of clients do not queue behind
+// them in the log of a Raft group. It returns false if they never will.
+func (m *Manager) paceTrim() bool {
+	const keysPerCommit = 1024
+	deleted := m.trims.deleted.Load()
+	if deleted < m.trims.committed+keysPerCommit {
+		return true
+	}
+	m.trims.committed = deleted
+	awaitCommit := m.changes.CommitWaiter()
+	return awaitCommit()
 }

@@ -22,7 +22,7 @@ var harmlessState = []struct{ file, expression string }{
 	{`.*`, `Cfg\.(Lazy\w+|NotifyKeyspaceEvents|MaxmemoryPolicy|SanitizeDumpPayload|ClusterCompatibility\w+)`},
 	{`sort_order`, `Cfg\.Collation`}, // not used with STORE
 	// The mode of the server:
-	{`.*`, `Cfg\.(Sharded|ClusterDatabases|RaftGroup)`},
+	{`.*`, `Cfg\.(Sharded|Failover|ClusterDatabases|RaftGroup)`},
 	// Limits, from which replayed commands are exempt:
 	{`string|dump|lcs|filter|budget|timeseries_range`, `Cfg\.(ProtoMaxBulkLen|Maxmemory|NewBudget)`},
 	// Defaults, which the handlers add to the commands that they propagate:

@@ -1,6 +1,7 @@
 package clustermanager
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -20,7 +21,15 @@ func (m *Manager) runCheck() error {
 	if err := m.showMasters(); err != nil {
 		m.printError(err)
 	}
-	return m.check(true)
+	if !m.durable {
+		return m.check(true)
+	}
+	if m.repair {
+		m.logf(plan.Warning, "*** A durable cluster completes its migrations by itself, so this is only a check.\n")
+		m.repair = false
+	}
+	err := m.check(true)
+	return cmp.Or(m.checkGroups(), err)
 }
 
 // fix implements the fix subcommand, which is a check that also repairs the problems it finds.

@@ -1,6 +1,7 @@
 package clustermanager
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -18,7 +19,9 @@ func (m *Manager) create() error {
 			return stderrf("Invalid address format: %s", addr)
 		}
 		n, err := m.openEmptyNode(host, port)
-		if err != nil {
+		if errors.Is(err, errDurable) {
+			return m.createDurable()
+		} else if err != nil {
 			return err
 		}
 		if plan.ByID(m.nodes, n.ID) != nil {
@@ -59,11 +62,16 @@ func (m *Manager) create() error {
 	return nil
 }
 
+var errDurable = failf("[ERR] A node with raft-cluster can join only a cluster of Raft groups.")
+
 // openEmptyNode connects to a node that will join a cluster. The node must have no keys and know no other nodes.
 func (m *Manager) openEmptyNode(host string, port int) (*plan.Node, error) {
 	n, view, err := m.openNode(host, port)
 	if err != nil {
 		return nil, err
+	}
+	if m.durable {
+		return nil, errDurable
 	}
 	keys, err := m.do(n, "DBSIZE")
 	if err != nil {

@@ -99,6 +99,9 @@ type Manager struct {
 	problems    int       // number of problems found by the cluster check
 	repair      bool      // the cluster check should also repair the problems that it finds
 
+	durable bool                       // the shards are Raft groups, according to the last node that was opened
+	groups  map[*plan.Node][]plan.Node // the nodes of each master's group; see followLeader
+
 	keyByKey      map[*plan.Node]bool // source masters for which atomic slot migration is unavailable
 	marksLineOpen bool                // Out ends with a row of '#' progress marks that has no newline yet
 }
@@ -122,6 +125,7 @@ var errReported = errors.New("failed")
 func (m *Manager) Run() bool {
 	defer m.Out.Flush()
 	m.conns, m.keyByKey = make(map[*plan.Node]Conn), make(map[*plan.Node]bool)
+	m.groups = make(map[*plan.Node][]plan.Node)
 	defer func() {
 		for _, c := range m.conns {
 			c.Close()

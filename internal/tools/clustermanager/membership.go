@@ -24,6 +24,9 @@ func (m *Manager) addNode() error {
 	if err := m.check(true); err != nil {
 		return err
 	}
+	if m.durable {
+		return m.addShard()
+	}
 	master, err := m.masterForNew()
 	if err != nil {
 		return err
@@ -154,6 +157,9 @@ func (m *Manager) delNode() error {
 	}
 	if removed.Slots.Len() > 0 {
 		return failf("[ERR] Node %s is not empty! Reshard data away and try again.", removed.Addr())
+	}
+	if m.durable {
+		return m.removeShard(removed)
 	}
 	if err := m.reviewChanges(Change{Text: "leaves the cluster and is emptied", From: removed.Addr()}); err != nil {
 		return err

@@ -56,7 +56,7 @@ func (m *Manager) migrateAtomically(g *migration) error {
 			err = m.awaitMigration(g)
 		}
 		reason := errorReply(err)
-		if reason == "" || !g.accepted {
+		if reason == "" || !g.accepted || m.durable { // see resumeMoves
 			return err
 		}
 		m.endMarks()

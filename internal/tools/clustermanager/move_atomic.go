@@ -21,13 +21,19 @@ const (
 // moveSlots executes MoveSlot steps, with atomic slot migration if both masters support it and key by key otherwise. It
 // prints a line for each slot if verbose is set, and a '#' otherwise.
 func (m *Manager) moveSlots(steps []plan.Step, verbose bool) error {
-	for len(steps) > 0 {
+	for failures := 0; len(steps) > 0; {
 		if err := m.checkCanceled(); err != nil {
 			return err
 		}
 		moved, err := m.moveAtomically(steps, verbose)
 		if err == nil && moved == 0 {
 			moved, err = 1, m.moveSlot(steps[0].Slot, steps[0].Node, steps[0].To, verbose)
+		}
+		if err != nil && m.durable {
+			failures++
+			steps, err = m.resumeMoves(steps, err, failures)
+		} else {
+			failures = 0
 		}
 		if err != nil {
 			return err
@@ -46,7 +52,7 @@ func (m *Manager) moveSlots(steps []plan.Step, verbose bool) error {
 // must be migrated key by key, it changes nothing and returns 0.
 func (m *Manager) moveAtomically(steps []plan.Step, verbose bool) (moved int, err error) {
 	src, dst := steps[0].Node, steps[0].To
-	if m.KeyByKey || m.keyByKey[src] {
+	if (m.KeyByKey || m.keyByKey[src]) && !m.durable {
 		return 0, nil
 	}
 	slots, keys, err := m.nextBatch(steps)
@@ -56,7 +62,7 @@ func (m *Manager) moveAtomically(steps []plan.Step, verbose bool) (moved int, er
 	err = m.migrateAtomically(&migration{from: src, to: dst, slots: slots})
 	switch reason := errorReply(err); {
 	case err == nil:
-	case reason == "" || m.AtomicOnly:
+	case reason == "" || m.AtomicOnly || m.durable:
 		return 0, err
 	default:
 		m.keyByKey[src] = true

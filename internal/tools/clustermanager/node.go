@@ -132,7 +132,9 @@ func (m *Manager) openNode(host string, port int) (n *plan.Node, view []*plan.No
 
 func (m *Manager) isClusterNode(n *plan.Node) (bool, error) {
 	v, err := m.do(n, "INFO", "cluster")
-	return remote.ParseInfo(v.Str)["cluster_enabled"] == "1", err
+	info := remote.ParseInfo(v.Str)
+	m.durable = info.IsDurableCluster()
+	return info["cluster_enabled"] == "1", err
 }
 
 // load connects to the node whose address is in args, and then to all other nodes of its cluster.
@@ -151,6 +153,7 @@ func (m *Manager) loadFrom(host string, port int) error {
 		return err
 	}
 	m.nodes, m.unreachable = []*plan.Node{first}, 0
+	durable := m.durable // an address in the view may lead to another kind of server by now
 	for _, listed := range view {
 		if listed == first {
 			continue
@@ -161,6 +164,7 @@ func (m *Manager) loadFrom(host string, port int) error {
 			m.unreachable++
 		}
 	}
+	m.durable = durable
 	for _, n := range m.nodes {
 		if n.IsReplica() && plan.ByID(m.nodes, n.Master) == nil {
 			m.logf(plan.Warning, "*** WARNING: %s claims to be slave of unknown node ID %s.\n", n.Addr(), n.Master)

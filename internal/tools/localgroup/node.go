@@ -84,7 +84,8 @@ func (g *group) start(ctx context.Context, n *node) (*exec.Cmd, error) {
 		addresses = append(addresses, address(member.port))
 	}
 	cmd := exec.CommandContext(ctx, program, "--bind", host, "--port", strconv.Itoa(n.port), "--save", "",
-		"--raft-group", groupName, "--raft-nodes", strings.Join(addresses, " "))
+		"--raft-group", g.name, "--raft-nodes", strings.Join(addresses, " "))
+	cmd.Args = append(cmd.Args, g.args...)
 	cmd.Dir = n.dir
 	cmd.Stdout = logFile
 	cmd.Stderr = logFile
@@ -126,14 +127,17 @@ func (n *node) logTail() string {
 }
 
 // isLeader reports whether the node serves clients as the leader.
-func (n *node) isLeader() bool {
+func (n *node) isLeader() bool { return n.raftInfo().ServesAsLeader() }
+
+// raftInfo returns the node's INFO raft, which is empty if it does not answer.
+func (n *node) raftInfo() remote.Fields {
 	const timeout = time.Second // the user may have suspended the process
 	conn, err := net.DialTimeout("tcp", address(n.port), timeout)
 	if err != nil {
-		return false
+		return nil
 	}
 	defer conn.Close()
 	conn.SetDeadline(time.Now().Add(timeout))
-	info, err := remote.NewConn(conn).RaftInfo()
-	return err == nil && info.ServesAsLeader()
+	info, _ := remote.NewConn(conn).RaftInfo()
+	return info
 }

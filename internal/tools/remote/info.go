@@ -57,6 +57,10 @@ func (f Fields) Keys() (total int64) {
 // stays true while the leader has paused its clients, which a tool may have asked for.
 func (f Fields) ServesAsLeader() bool { return f["raft_serves_as_leader"] == "1" }
 
+// IsDurableCluster reports whether the fields of INFO cluster describe a node of a cluster whose shards are Raft
+// groups.
+func (f Fields) IsDurableCluster() bool { return f["cluster_durable"] == "1" }
+
 // Info returns the fields of a section of INFO.
 func (c *Conn) Info(section string) (Fields, error) {
 	v, err := c.Do("INFO", section)

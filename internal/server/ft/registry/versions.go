@@ -30,7 +30,7 @@ const ApplyCommand = "_FT.APPLY"
 
 // touch records that the definition of a name has changed.
 func (r *Registry) touch(k catalog.Key) {
-	if r.cfg.Sharded() {
+	if r.space.InCluster {
 		r.touched[k] = struct{}{}
 	}
 }
@@ -115,6 +115,20 @@ func (r *Registry) horizonRecord() [][]byte {
 // FormatVersion formats a version as a command argument.
 func FormatVersion(v catalog.Version) string { return strconv.FormatUint(uint64(v), 10) }
 
+// BeginVersions gives each definition its first version, when a Raft group has become a shard of a cluster.
+func (r *Registry) BeginVersions() {
+	for name := range r.byName {
+		r.touch(catalog.Key{Name: name})
+	}
+	for name := range r.dictionaries {
+		r.touch(catalog.Key{Name: name, Dictionary: true})
+	}
+	r.StampUnversioned()
+}
+
+// IsEmpty reports whether there is no index and no dictionary.
+func (r *Registry) IsEmpty() bool { return len(r.indexes) == 0 && len(r.dictionaries) == 0 }
+
 // StampUnversioned assigns versions to the definitions that came from a file or a master without one. Each version is
 // derived from the definition's contents.
 func (r *Registry) StampUnversioned() {
@@ -158,7 +172,7 @@ func (r *Registry) OwnershipChanged(gainedSlots, leftCluster bool) {
 	if gainedSlots { // an earlier FLUSHALL did not apply to the keys of the new slots
 		r.catalog.WithdrawVote()
 	}
-	if leftCluster && r.Summary().Clock != 0 {
+	if leftCluster && !r.engine.InGroup() && r.Summary().Clock != 0 {
 		r.catalog.ForgetDrops()
 		r.detached = true
 	}
@@ -215,7 +229,7 @@ func (r *Registry) Replay(args [][]byte) error {
 		return err
 	case command.EqualFold(args[0], "horizon") && len(args) == 2:
 		horizon, err := catalog.ParseVersion(args[1])
-		if err == nil && r.cfg.Sharded() {
+		if err == nil && r.space.InCluster {
 			r.catalog.SetHorizon(horizon)
 		}
 		return err
@@ -238,7 +252,7 @@ func (r *Registry) Replay(args [][]byte) error {
 // restoreStamp sets the stamp of a definition that was just restored, replayed or installed.
 func (r *Registry) restoreStamp(k catalog.Key, stamp catalog.Stamp) {
 	switch {
-	case !r.cfg.Sharded():
+	case !r.space.InCluster:
 	case r.isDefined(k) != stamp.Dropped:
 		r.catalog.Set(k, stamp)
 		delete(r.touched, k)

@@ -1,0 +1,142 @@
+package raftcluster
+
+import (
+	"maps"
+	"strings"
+
+	"vermilion/internal/command"
+	"vermilion/internal/net/resp"
+	"vermilion/internal/server/engine"
+	"vermilion/internal/server/groupstate"
+	"vermilion/internal/server/raftbus"
+)
+
+// wrapCommands replaces the handlers that differ from those of a cluster with one shard.
+func (s *Shard) wrapCommands() {
+	for name, handler := range map[string]engine.Handler{
+		"cluster|addslotsrange": s.operation(s.found),
+		"cluster|help":          clusterHelp,
+		"cluster|meet":          s.operation(s.meet),
+		"cluster|reset":         s.operation(s.leave),
+	} {
+		s.engine.Wrap(name, func(engine.Handler) engine.Handler { return handler })
+	}
+	s.engine.Wrap("cluster|shards", s.withCurrentView)
+	s.engine.Wrap("cluster|slots", s.withCurrentView)
+	s.engine.Wrap("cluster|syncslots", onlyForPeers)
+	for _, name := range []string{
+		"acl|delrole", "acl|deluser", "acl|load", "acl|setrole", "acl|setuser", "config|set", "script|flush",
+	} {
+		s.engine.Wrap(name, s.clusterWide)
+	}
+}
+
+// operation returns the handler of a command that waits for the other shards. It runs with the gate held exclusively,
+// and calls run with the command's arguments on another goroutine.
+func (s *Shard) operation(run func(args []string) error) engine.Handler {
+	return func(session *engine.Session, c *command.Ctx) {
+		if !c.MayBlock() || c.InScript {
+			c.Error("ERR '" + c.Row.FullName() + "' is not allowed in a transaction or a script")
+			return
+		}
+		var args []string
+		for _, arg := range c.Args[2:] {
+			args = append(args, string(arg))
+		}
+		session.Loop.DeferReplyFunc(c, func() []byte {
+			var reply resp.Writer
+			if err := run(args); err != nil {
+				reply.Error(raftbus.Printable(s.group.ErrorReply(err)))
+			} else {
+				reply.OK()
+			}
+			return reply.Buf
+		})
+	}
+}
+
+// withCurrentView makes a node refuse to list the slots if its list may be empty or out of date. Clients would believe
+// it, whereas after an error they ask another node.
+func (s *Shard) withCurrentView(list engine.Handler) engine.Handler {
+	return func(session *engine.Session, c *command.Ctx) {
+		if s.currentLayout().Down || s.engine.Conditions.Any(engine.DataUnconfirmed) {
+			c.Error(engine.ErrClusterDown)
+		} else {
+			list(session, c)
+		}
+	}
+}
+
+func onlyForPeers(run engine.Handler) engine.Handler {
+	return func(session *engine.Session, c *command.Ctx) {
+		if session.Auth.Peer {
+			run(session, c)
+		} else {
+			c.Error("ERR CLUSTER SYNCSLOTS is only for the nodes of this durable cluster")
+		}
+	}
+}
+
+// clusterWide wraps a command that may change the group's users, settings or scripts. Cluster clients send it to any
+// node or to all, so a follower passes it to its leader. The reply to a change of the users waits for the other shards.
+func (s *Shard) clusterWide(run engine.Handler) engine.Handler {
+	return func(session *engine.Session, c *command.Ctx) {
+		t, shared := s.tenure.Load(), s.group.Shared
+		if t == nil && s.mayForward(session, c) {
+			request, leader := resp.AppendCommand(nil, wordsOf(c)...), s.currentLayout().Self.MasterID
+			session.Loop.DeferReplyFunc(c, func() []byte { return s.forward(leader, request) })
+			return
+		}
+		before := shared.SeenUserChanges()
+		run(session, c)
+		if after := shared.SeenUserChanges(); t != nil && !maps.Equal(before, after) {
+			signal(t.changed)
+			done := make(chan struct{})
+			session.Loop.DeferReplyUntil(done)
+			go t.awaitUsers(after, done)
+		}
+	}
+}
+
+// mayForward reports whether a follower passes a command to its leader. One that is behind may not know that the
+// client's permissions have been revoked. The leader would also have other files, and other parameters of its own.
+func (s *Shard) mayForward(session *engine.Session, c *command.Ctx) bool {
+	name := c.Row.FullName()
+	return s.state.Load().Table != nil && !s.group.IsBehind() && !session.Auth.Peer && c.MayBlock() && !c.InScript &&
+		name != "acl|load" && (name != "config|set" || groupstate.SetsOnlyGroupParameters(c))
+}
+
+// wordsOf returns the arguments of a subcommand under its original name.
+func wordsOf(c *command.Ctx) []string {
+	words := strings.Split(c.Row.FullName(), "|")
+	for _, arg := range c.Args[2:] {
+		words = append(words, string(arg))
+	}
+	return words
+}
+
+func clusterHelp(_ *engine.Session, c *command.Ctx) {
+	c.Help(
+		"ADDSLOTSRANGE 0 16383", "Make this group the first shard of a new cluster.",
+		"CANCELSLOTMIGRATIONS", "Cancel the migrations from this shard that have not been offered yet.",
+		"COUNTKEYSINSLOT <slot>", "Count the keys of a slot on this node.",
+		"GETKEYSINSLOT <slot> <count>", "List some keys of a slot on this node.",
+		"GETSLOTMIGRATIONS", "List the slot migrations of this node.",
+		"INFO", "Show the state of the cluster.",
+		"KEYSLOT <key>", "Compute the slot of a key.",
+		"MEET <host> <port> [<bus-port>] [REPLACE]",
+		"Make this empty group a shard of that node's cluster. With REPLACE, it replaces the lost shard of its name.",
+		"MIGRATESLOTS SLOTSRANGE <first> <last> [<first> <last> ...] NODE <node-id> [SLOTSRANGE ...]",
+		"Migrate slots from this shard to those of other leaders.",
+		"MIGRATION IMPORT <first> <last> [<first> <last> ...] | STATUS (ID <id>|ALL) | CANCEL (ID <id>|ALL)",
+		"Migrate slots to this shard.",
+		"MYID", "Show the ID of this node.",
+		"MYSHARDID", "Show the ID of this node's shard, which is its Raft group.",
+		"NODES", "List the nodes: <id> <ip:port> <flags> <master> <pings> <pongs> <epoch> <link> <slot> ...",
+		"REPLICAS <node-id>", "List the followers of a leader.",
+		"RESET", "Make this shard, which must have no slots, leave the cluster for good.",
+		"SHARDS", "List the shards with their slots and nodes.",
+		"SLOT-STATS SLOTSRANGE <first> <last> | ORDERBY <metric> [LIMIT <n>] [ASC|DESC]",
+		"Show usage statistics for the slots of this shard.",
+		"SLOTS", "List the slots with the nodes that serve them.")
+}

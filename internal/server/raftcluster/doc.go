@@ -1,0 +1,20 @@
+// Package raftcluster makes a Raft group one shard of a cluster. It connects the protocol of package slottable to the
+// group's log, to the other groups and to slot migration. ADR 9 gives the reasons, and docs/durable-cluster.md the
+// guarantees.
+//
+// All that a shard knows about its cluster is one kind of group state (state.go), from which every node derives its
+// slot map and its CLUSTER replies (layout.go). Only the leader acts, for one tenure:
+//
+//	other leaders ── reports ──> pollers ──> slottable.Leader ──> log ──> state, on all nodes
+//	other leaders <── reports ── report.go <── once it has committed ──────┘
+//
+// A report also carries the group's nodes and their keys, its users (see package groupstate), and checksums of what
+// should be equal on all shards. Polls are long polls, so news spreads in one round trip, and an idle shard exchanges
+// one small frame with each other shard per election timeout.
+//
+// Everything else between the shards uses peer connections on the Raft bus (peers.go), which are ordinary sessions:
+// slot migration, scatter-gather queries and PUBLISH.
+//
+// The gate guards the slottable.Leader, so a table is logged in order with the writes, and the slot map changes with
+// it.
+package raftcluster
