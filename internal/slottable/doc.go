@@ -1,5 +1,5 @@
 // Package slottable decides which Raft group owns a slot, in a cluster whose shards are Raft groups. It is a state
-// machine without I/O and without a clock. ADR 9 gives the reasons for the design. No server runs it yet.
+// machine without I/O and without a clock. ADR 9 gives the reasons for the design. Package raftcluster runs it.
 //
 // Each group keeps a Table in its own log, and no group is special. Each leader polls the table of every other leader,
 // and merges what is new. A slot's Claim has a generation, and merging keeps the higher one, as in anti-entropy

@@ -12,10 +12,14 @@
 // new leader receives them at once. A command that gets no reply may take effect at any later time, or never. A command
 // that is refused with READONLY, MASTERDOWN or LOADING must have no effect.
 //
+// TestSlotMoves does the same in a durable cluster. In each round, the keys' slots migrate to another shard, and one of
+// the two leaders or groups is killed, paused or cut off at one step of the migration.
+//
 // The other tests each set up one situation, such as a lost quorum, a damaged log or a wrong configuration.
 //
 //	go test ./test/durable -run TestFailovers -failovers 500 -timeout 1h    the size of the full run
 //	go test ./test/durable -run TestFailovers -faults 'pause|wipe'          only some faults
+//	go test ./test/durable -run TestSlotMoves -moves 1000 -timeout 1h       the size of the full run
 //
 // A seed determines the order of the faults, but not the schedule of the processes. The tests require Linux.
 package durable

@@ -139,7 +139,7 @@ func (r *round) run(f fault) (failedOver bool) {
 	for _, n := range g.Nodes {
 		r.workload.attach(n, r.rng)
 	}
-	r.workload.startImpatientWriters(slices.Clone(g.Nodes), r.rng)
+	r.workload.startImpatientWriters(slices.Clone(g.Nodes), impatientPorts, r.rng)
 	r.awaitWrites(g.Nodes)
 	r.leader = g.AwaitLeader(t)
 	term := status(t, r.leader).Term

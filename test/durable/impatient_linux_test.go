@@ -34,16 +34,21 @@ type impatientWriter struct {
 	timeouts           int
 }
 
-// startImpatientWriters starts writers on each kind of port of the given nodes.
-func (w *workload) startImpatientWriters(nodes []*grouptest.Node, seeds *rand.Rand) {
-	for _, port := range []struct {
-		name string
-		dial func(*grouptest.Node) (*oracle.Client, error)
-	}{
-		{"data", func(n *grouptest.Node) (*oracle.Client, error) { return dialImpatiently(n.Addr) }},
-		{"proxy", func(n *grouptest.Node) (*oracle.Client, error) { return dialImpatiently(n.ProxyAddr) }},
-		{"sentinel", dialThroughSentinel},
-	} {
+// An impatientPort is a way to reach a group through one of its nodes.
+type impatientPort struct {
+	name string
+	dial func(*grouptest.Node) (*oracle.Client, error)
+}
+
+var impatientPorts = []impatientPort{
+	{"data", func(n *grouptest.Node) (*oracle.Client, error) { return dialImpatiently(n.Addr) }},
+	{"proxy", func(n *grouptest.Node) (*oracle.Client, error) { return dialImpatiently(n.ProxyAddr) }},
+	{"sentinel", dialThroughSentinel},
+}
+
+// startImpatientWriters starts writers on some kinds of port of the given nodes.
+func (w *workload) startImpatientWriters(nodes []*grouptest.Node, ports []impatientPort, seeds *rand.Rand) {
+	for _, port := range ports {
 		for i := range impatientWritersPerPort {
 			c := &impatientWriter{
 				workload: w, key: fmt.Sprintf("%s:%s:%d", w.keys[0], port.name, i), dial: port.dial,

@@ -6,6 +6,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"regexp"
 	"strconv"
 	"strings"
 	"sync"
@@ -63,10 +64,14 @@ func newWorkload(t *testing.T, round int) *workload {
 
 // attach starts the clients of a node.
 func (w *workload) attach(n *grouptest.Node, seeds *rand.Rand) {
-	for i := range writersPerNode + readersPerNode {
+	w.attachClients(n, writersPerNode, readersPerNode, seeds)
+}
+
+func (w *workload) attachClients(n *grouptest.Node, writers, readers int, seeds *rand.Rand) {
+	for i := range writers + readers {
 		c := &client{workload: w, addr: n.Addr, rng: rand.New(rand.NewPCG(seeds.Uint64(), 0))}
 		step := c.write
-		if i >= writersPerNode {
+		if i >= writers {
 			step = c.read
 		}
 		w.clients.Go(func() { c.run(step) })
@@ -205,7 +210,8 @@ func (c *client) write(key string) error {
 	op := &operation{key: key, action: increment}
 	switch n := c.rng.IntN(400); {
 	case n == 0:
-		return c.do(op, []string{"MULTI"}, []string{"SET", "padding", padding}, []string{"DEL", "padding"},
+		other := key + ":padding" // in the same slot, if the key has a hash tag
+		return c.do(op, []string{"MULTI"}, []string{"SET", other, padding}, []string{"DEL", other},
 			[]string{"INCR", key}, []string{"EXEC"})
 	case n < 120:
 		return c.do(op, []string{"INCR", key})
@@ -308,9 +314,14 @@ func (c *client) receive(op *operation, n int) error {
 	return nil
 }
 
+// otherRefusals matches the errors of a transaction, of a slot that is on offer, and of an undeclared key that is not
+// served.
+var otherRefusals = regexp.MustCompile(
+	"^EXECABORT|^TRYAGAIN The outcome|^ERR Script attempted to (access a (non local key|slot not)|execute a command while)")
+
 // checkRefusal fails the test unless an error reply is one that clients are told to expect. It returns errNotExecuted.
 func (c *client) checkRefusal(reply oracle.Reply) error {
-	if !grouptest.IsRefusal(reply) && !strings.HasPrefix(string(reply.Text), "EXECABORT") {
+	if !grouptest.IsRefusal(reply) && !otherRefusals.Match(reply.Text) {
 		c.t.Errorf("%s: unexpected error %s", c.addr, reply)
 	}
 	return errNotExecuted

@@ -33,6 +33,7 @@ var parts = []part{
 	{"race-commands", "the black-box suites of commands, against a server under the race detector", raceCommands},
 	{"race-suites", "all other black-box suites against a server under the race detector", raceSuites},
 	{"failovers", "500 failovers of a Raft group under load, checked for linearizability", failovers},
+	{"moves", "1,000 slot migrations with faults in a durable cluster, checked for linearizability", moves},
 	{"group", "the black-box suites of commands, against the leader of a Raft group", commandsInGroup},
 	{"compressed", "the black-box suites of commands, with every eligible value compressed", commandsCompressed},
 	{"backup", "restores to 200 random positions for each kind of source, after failovers and faults", backups},
@@ -176,16 +177,24 @@ func raceSuitePhases(p *project, suites packageSet, c campaigns) []phase {
 }
 
 func failovers(p *project, c campaigns) []phase {
-	const fullSize = 500
+	return durableRounds(p, c, "TestFailovers", "failovers", 500)
+}
+
+func moves(p *project, c campaigns) []phase {
+	return durableRounds(p, c, "TestSlotMoves", "moves", 1000)
+}
+
+// durableRounds runs a test of the durable mode whose flag sets the number of its rounds.
+func durableRounds(p *project, c campaigns, test, flag string, fullSize float64) []phase {
 	s := p.server("plain", plainBuild)
 	r := testRun{
 		server: s, env: c.settings(), packages: []string{"./" + durableSuite},
-		flags: []string{"-run=TestFailovers", fmt.Sprintf("-timeout=%.0fm", 45*max(1, c.scale))},
-		args:  []string{"-failovers=" + strconv.Itoa(max(1, int(fullSize*c.scale)))},
+		flags: []string{"-run=" + test, "-parallel=4", fmt.Sprintf("-timeout=%.0fm", 45*max(1, c.scale))},
+		args:  []string{"-" + flag + "=" + strconv.Itoa(max(1, int(fullSize*c.scale)))},
 	}
 	return []phase{
 		{name: "build", run: s.build},
-		{name: "failovers", needs: built, run: r.run},
+		{name: flag, needs: built, run: r.run},
 	}
 }
 

@@ -116,7 +116,7 @@ const usage = `Usage: ./redis-server [/path/to/redis.conf] [options] [-]
        ./redis-server -v or --version
        ./redis-server -h or --help
        ./redis-server --check-system
-       ./redis-server --local-group [--port 6379] [--dir path]
+       ./redis-server --local-group [--port 6379] [--dir path] [--shards 3]
                                      runs a Raft group of three nodes, to try out the durable mode
 
 Every configuration parameter can also be given as an option, which overrides the file:

@@ -93,7 +93,7 @@ func (st *state) with(r *record) (*state, error) {
 		next.Stored = next.mayReveal()
 		next.Committed, next.Pending = next.Table, false
 	}
-	next.Stored = next.Stored || r.Stored
+	next.Stored = next.Stored || (r.Stored && next.Committed != nil)
 	next.Groups = map[slottable.ShardID]group{}
 	maps.Copy(next.Groups, st.Groups)
 	maps.Copy(next.Groups, r.Groups)

@@ -56,9 +56,16 @@ func (t *tenure) describeAwaited() string {
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	var names []string
+	var names, silent []string
 	for _, id := range t.awaited {
-		names = append(names, t.state.Load().Table.Shards[id].Name)
+		shard := t.state.Load().Table.Shards[id]
+		names = append(names, shard.Name)
+		if shard.History == "" {
+			silent = append(silent, shard.Name)
+		}
+	}
+	if silent != nil { // until they have answered, no other answer counts
+		names = silent
 	}
 	slices.Sort(names)
 	return " (waiting for " + strings.Join(names, ", ") + ")"

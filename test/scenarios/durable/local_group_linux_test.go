@@ -163,3 +163,24 @@ func TestLocalGroupWithPortInUse(t *testing.T) {
 	g.wantNothingLeft(t, 1)
 	g.awaitNumbers(t, "Failed listening on port", 1)
 }
+
+// A local cluster keeps its keys when it continues on other ports, where its shards have to find each other again.
+func TestLocalCluster(t *testing.T) {
+	port, dir := consecutivePorts(t, 12), t.TempDir()
+	cli := func(port int, args ...string) string {
+		out, _ := oracle.ToolCommand(t, "redis-cli", append([]string{"-c", "-p", strconv.Itoa(port)}, args...)...).Output()
+		return strings.TrimSpace(string(out))
+	}
+	for _, first := range []int{port, port + 6} {
+		g := startLocalGroup(t, first, "--shards", "2", "--dir", dir)
+		g.awaitNumbers(t, "redis-cli -c -p", 1)
+		for _, key := range []string{"a", "b"} { // they are on different shards
+			oracle.Eventually(t, "the key has its first value", func() bool {
+				cli(first, "SET", key, strconv.Itoa(first), "NX")
+				return cli(first+3, "GET", key) == strconv.Itoa(port)
+			})
+		}
+		g.cmd.Process.Signal(os.Interrupt)
+		g.wantNothingLeft(t, 0)
+	}
+}

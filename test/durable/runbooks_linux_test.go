@@ -1,0 +1,305 @@
+package durable
+
+import (
+	"context"
+	"os/exec"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+// The tests in this file follow the runbooks of docs/durable-cluster.md.
+
+// clusterCLI runs redis-cli --cluster, and returns its output and whether it has succeeded.
+func clusterCLI(t *testing.T, password string, args ...string) (output string, ok bool) {
+	t.Helper()
+	cmd := exec.Command(oracle.Tool(t, "redis-cli"), append([]string{"--cluster-yes", "--cluster"}, args...)...)
+	if password != "" {
+		cmd.Env = append(cmd.Environ(), "REDISCLI_AUTH="+password)
+	}
+	out, err := cmd.CombinedOutput()
+	return string(out), err == nil
+}
+
+func mustClusterCLI(t *testing.T, password string, args ...string) {
+	t.Helper()
+	if out, ok := clusterCLI(t, password, args...); !ok {
+		t.Fatalf("redis-cli --cluster %q:\n%s", args, out)
+	}
+}
+
+// awaitCheck waits until redis-cli --cluster check finds nothing.
+func awaitCheck(t *testing.T, password string, n *grouptest.Node) {
+	t.Helper()
+	out, ok := "", false
+	defer func() {
+		if !ok {
+			t.Log(out)
+		}
+	}()
+	oracle.Eventually(t, "--cluster check passes", func() bool {
+		out, ok = clusterCLI(t, password, "check", n.Addr)
+		return ok
+	})
+}
+
+// serverCommand runs a server that is expected to exit by itself.
+func serverCommand(t *testing.T, dir string, args ...string) (output string, err error) {
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	cmd := exec.CommandContext(ctx, oracle.Ours(t).Path, args...)
+	cmd.Dir = dir
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func nodeID(t *testing.T, n *grouptest.Node) string {
+	return string(n.Client(t).Must(t, "CLUSTER", "MYID").Text)
+}
+
+const spreadKeys = 32
+
+// fill writes keys all over the slots, and wantFilled reads them.
+func fill(t *testing.T, c *grouptest.Cluster) {
+	for i := range spreadKeys {
+		c.Must(t, keyIn(i*500, "k"), "SET", keyIn(i*500, "k"), strconv.Itoa(i))
+	}
+}
+
+func wantFilled(t *testing.T, c *grouptest.Cluster) {
+	t.Helper()
+	for i := range spreadKeys {
+		if got := c.Must(t, keyIn(i*500, "k"), "GET", keyIn(i*500, "k")); string(got.Text) != strconv.Itoa(i) {
+			t.Fatalf("key %d is %s", i, got)
+		}
+	}
+}
+
+func killAll(t *testing.T, nodes []*grouptest.Node) {
+	for _, n := range nodes {
+		n.Kill(t)
+	}
+}
+
+// "Creating a cluster", "Adding a shard" and "Removing a shard". The shard that leaves is the first.
+func TestCreateGrowAndShrink(t *testing.T) {
+	t.Parallel()
+	c := grouptest.NewCluster(grouptest.Options{ElectionTimeout: steady.ElectionTimeout, Password: "secret"})
+	a, b, added := c.NewGroup(t), c.NewGroup(t), c.NewGroup(t)
+	for _, g := range []*grouptest.Group{a, b, added} {
+		for _, n := range g.Nodes {
+			n.Start(t)
+		}
+	}
+	mustClusterCLI(t, "secret", "create", a.Nodes[2].Addr, b.Nodes[1].Addr)
+	c.Shards = []*grouptest.Group{a, b}
+	fill(t, c)
+
+	mustClusterCLI(t, "secret", "add-node", added.Nodes[1].Addr, b.Nodes[2].Addr)
+	mustClusterCLI(t, "secret", "rebalance", a.Nodes[0].Addr, "--cluster-use-empty-masters")
+	c.Shards = append(c.Shards, added)
+	if slots := added.AwaitLeader(t).Info("raft_slots"); !strings.HasPrefix(slots, "546") {
+		t.Errorf("the new shard has %s slots", slots)
+	}
+
+	id := nodeID(t, a.AwaitLeader(t))
+	if out, ok := clusterCLI(t, "secret", "del-node", b.Nodes[0].Addr, id); ok || !strings.Contains(out, "not empty") {
+		t.Errorf("del-node with a shard that has slots:\n%s", out)
+	}
+	mustClusterCLI(t, "secret", "rebalance", b.Nodes[0].Addr, "--cluster-weight", id+"=0")
+	mustClusterCLI(t, "secret", "del-node", b.Nodes[0].Addr, id)
+	wantReply(t, a.AwaitLeader(t), "has been removed", b.Nodes[0].MeetCommand()...)
+	killAll(t, a.Nodes)
+	c.Shards = c.Shards[1:]
+	c.AwaitSettled(t)
+	wantFilled(t, c)
+	awaitCheck(t, "secret", b.Nodes[0])
+
+	// The name can be used again.
+	for _, n := range a.Nodes {
+		n.Wipe(t)
+	}
+	c.Join(t, a)
+	c.Move(t, a, 0, 10)
+	wantFilled(t, c)
+	c.Verify(t)
+}
+
+// A rebalancing goes on when the leaders change.
+func TestRebalanceThroughFailovers(t *testing.T) {
+	t.Parallel()
+	c := grouptest.StartCluster(t, 1, steady)
+	first, second := c.Shards[0], c.NewGroup(t)
+	fill(t, c)
+	c.Join(t, second)
+	c.AwaitSettled(t)
+	leader := first.AwaitLeader(t)
+	wantReply(t, leader, "OK", "DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", "1")
+	done := make(chan string)
+	go func() {
+		out, _ := clusterCLI(t, "", "rebalance", leader.Addr, "--cluster-use-empty-masters")
+		done <- out
+	}()
+	awaitReply(t, leader, "waiting-to-pause", "CLUSTER", "GETSLOTMIGRATIONS")
+	leader.Kill(t)
+	if out := <-done; second.AwaitLeader(t).Info("raft_slots") != "8192" {
+		t.Fatalf("the shards are not even:\n%s", out)
+	}
+	wantFilled(t, c)
+}
+
+// "Growing a group into a cluster".
+func TestGroupBecomesCluster(t *testing.T) {
+	t.Parallel()
+	inShop := []string{"--raft-cluster", grouptest.ClusterName}
+	found := []string{"CLUSTER", "ADDSLOTSRANGE", "0", "16383"}
+	g := grouptest.Start(t, steady)
+	for _, line := range []string{
+		"MSET a 1 b 2", "RENAME a c", "SWAPDB 0 1", "SWAPDB 0 1", "FT.CREATE index SCHEMA n NUMERIC", "FT.DICTADD d word",
+		"HSET doc n 1", "TS.CREATE raw", "TS.CREATE avg", "TS.CREATERULE raw avg AGGREGATION avg 10", "TS.ADD raw 1 1",
+		"TS.ADD raw 20 1",
+	} {
+		g.Must(t, strings.Fields(line)...)
+	}
+	digest := g.AwaitSameDigest(t)
+	for i, n := range g.Nodes {
+		restart(t, n, inShop...)
+		if got := g.AwaitSameDigest(t); got != digest {
+			t.Fatalf("the digest has changed from %s to %s", digest, got)
+		}
+		if i == 0 {
+			g.Transfer(t, n)
+			wantReply(t, n, "has not been restarted", found...)
+			wantReply(t, n, "2", "GET", "b")
+		}
+	}
+	wantReply(t, g.AwaitLeader(t), "has a compaction rule", found...)
+	g.Must(t, "DEL", "avg")
+	g.Must(t, "TS.ADD", "raw", "40", "1")
+	g.AwaitLeader(t).Client(t).Must(t, "RAFT", "SNAPSHOT")
+	mustClusterCLI(t, "", "create", g.Nodes[0].Addr)
+
+	c := grouptest.NewCluster(steady)
+	added := c.NewGroup(t)
+	startAll(t, added)
+	mustClusterCLI(t, "", "add-node", added.Nodes[0].Addr, g.Nodes[0].Addr)
+	mustClusterCLI(t, "", "rebalance", g.Nodes[0].Addr, "--cluster-use-empty-masters")
+	c.Shards = []*grouptest.Group{g, added}
+	for _, n := range g.Nodes { // they replay the founding, from different snapshots
+		restart(t, n, inShop...)
+	}
+	c.AwaitSettled(t)
+	if b, renamed := c.Must(t, "b", "GET", "b"), c.Must(t, "c", "GET", "c"); string(b.Text)+string(renamed.Text) != "21" {
+		t.Errorf("the keys are %s and %s", b, renamed)
+	}
+	awaitReply(t, added.AwaitLeader(t), "doc", "FT.SEARCH", "index", "*")
+	wantReply(t, added.AwaitLeader(t), "word", "FT.DICTDUMP", "d")
+	c.Verify(t)
+}
+
+// "A shard is down".
+func TestShardIsDown(t *testing.T) {
+	t.Parallel()
+	c := grouptest.StartCluster(t, 3, grouptest.Options{})
+	fill(t, c)
+	down, a, b := c.Shards[0], c.Shards[1], c.Shards[2]
+	killAll(t, down.Nodes)
+	awaitLeaderProblem(t, a, "the shard 's1' is down")
+	a.Transfer(t, a.Others(a.AwaitLeader(t))[0])
+	a.Must(t, "SET", keyIn(6000, "new"), "v")
+	c.Move(t, b, 6000, 6000)
+	for _, n := range a.Nodes {
+		awaitReply(t, n, "cluster_state:ok", "CLUSTER", "INFO")
+		awaitReply(t, n, "5460", "CLUSTER", "SLOTS")
+	}
+	startAll(t, down)
+	c.AwaitSettled(t)
+	wantFilled(t, c)
+	awaitCheck(t, "", down.Nodes[0])
+}
+
+// recoverFrom wipes all other nodes of a group, recovers it from one, and starts the others again.
+func recoverFrom(t *testing.T, g *grouptest.Group, survivor *grouptest.Node) {
+	for _, n := range g.Others(survivor) {
+		n.Wipe(t)
+	}
+	survivor.Start(t)
+	awaitReply(t, survivor, "To go ahead", "RAFT", "RECOVER")
+	wantReply(t, survivor, "OK", "RAFT", "RECOVER", g.Name())
+	for _, n := range g.Others(survivor) {
+		n.Start(t)
+	}
+}
+
+// "A shard has lost its majority". The survivor has missed one slot that left the shard, and one that came.
+func TestShardHasLostItsMajority(t *testing.T) {
+	t.Parallel()
+	c := grouptest.StartCluster(t, 3, grouptest.Options{})
+	fill(t, c)
+	lost, other, bystander := c.Shards[0], c.Shards[1], c.Shards[2]
+	survivor := lost.Others(lost.AwaitHealthy(t))[0]
+	survivor.Kill(t)
+	c.Move(t, other, 500, 500)
+	c.Move(t, lost, 6000, 6000)
+	other.Must(t, "SET", keyIn(500, "k"), "newer")
+	killAll(t, bystander.Nodes)
+	recoverFrom(t, lost, survivor)
+
+	awaitLeaderProblem(t, lost, "serves no slots until all others have confirmed it (waiting for s3)")
+	wantReply(t, lost.AwaitLeader(t), "CLUSTERDOWN", "GET", keyIn(0, "k"))
+	startAll(t, bystander)
+	awaitLeaderProblem(t, lost, "slots 6000 may have lost keys")
+	awaitReply(t, lost.AwaitLeader(t), "MOVED", "GET", keyIn(500, "k"))
+	if got := c.Must(t, keyIn(500, "k"), "GET", keyIn(500, "k")); string(got.Text) != "newer" {
+		t.Errorf("the key that had left is %s", got)
+	}
+	awaitReply(t, other.AwaitLeader(t), "cluster_slots_fail:0", "CLUSTER", "INFO")
+	oracle.Eventually(t, "the move begins", func() bool {
+		return lost.AwaitLeader(t).BeginMove(other.AwaitLeader(t), 6000, 6000) == nil
+	})
+	awaitReply(t, lost.AwaitLeader(t), "may have lost keys", "CLUSTER", "GETSLOTMIGRATIONS")
+
+	lost.Must(t, "SET", keyIn(6000, "k"), "12") // stands for the restore
+	other.Must(t, "SET", keyIn(500, "k"), "1")
+	lost.Must(t, "RAFT", "ACCEPT-LOSS")
+	c.Move(t, other, 6000, 6000)
+	c.AwaitSettled(t)
+	wantFilled(t, c)
+	awaitCheck(t, "", survivor)
+	c.Verify(t)
+}
+
+// "A shard has lost all its disks", without the restore, which test/backup covers. The new nodes have other addresses.
+// If the old ones return after all, they stop serving.
+func TestShardHasLostAllDisks(t *testing.T) {
+	t.Parallel()
+	c := grouptest.StartCluster(t, 2, grouptest.Options{Password: "secret"})
+	old, other := c.Shards[0], c.Shards[1]
+	killAll(t, old.Nodes)
+	awaitLeaderProblem(t, other, "the shard 's1' is down")
+	fresh := grouptest.Start(t, grouptest.Options{
+		Name: "s1", Password: "secret", Args: []string{"--raft-cluster", grouptest.ClusterName},
+	})
+	key := keyIn(lowSlot, "k")
+	wantReply(t, fresh.AwaitLeader(t), "CLUSTERDOWN", "GET", key)
+	fresh.Must(t, append(other.Nodes[0].MeetCommand(), "REPLACE")...)
+	awaitLeaderProblem(t, fresh, "slots 0-8191 may have lost keys")
+	fresh.Must(t, "SET", key, "restored")
+	fresh.Must(t, "RAFT", "ACCEPT-LOSS")
+	c.Shards[0] = fresh
+	c.AwaitSettled(t)
+	awaitCheck(t, "secret", other.Nodes[0])
+
+	startAll(t, old)
+	awaitLeaderProblem(t, old, "has replaced or removed this copy")
+	wantReply(t, old.AwaitLeader(t), "CLUSTERDOWN", "GET", key)
+	c.AwaitSettled(t)
+	c.Move(t, other, lowSlot, lowSlot)
+	if got := other.Must(t, "GET", key); string(got.Text) != "restored" {
+		t.Errorf("the key is %s", got)
+	}
+}
