@@ -16,7 +16,10 @@ import (
 
 // The tests in this file cover the features of a durable cluster. With two shards, the first has the slots up to 8191.
 
-var steady = grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout / 2}
+// steady is for tests that send commands to a node which they know to be the leader.
+var steady = grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout}
+
+var steadyWithPassword = grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout, Password: "secret"}
 
 const lowSlot, highSlot = 100, 10000
 
@@ -75,7 +78,8 @@ func TestAllTypesMove(t *testing.T) {
 		n.Client(t).Must(t, "RAFT", "SNAPSHOT")
 	}
 	for _, n := range to.Nodes {
-		restart(t, n)
+		n.Stop(t)
+		n.Start(t)
 	}
 	if got := to.AwaitSameDigest(t); got != want {
 		t.Errorf("the digest is %s after the move, want %s", got, want)
@@ -123,7 +127,7 @@ func TestRedirections(t *testing.T) {
 // While the target of an offer is silent, the source serves its other slots, and nothing changes the offered ones.
 func TestOfferWithoutAnswer(t *testing.T) {
 	t.Parallel()
-	c := grouptest.StartCluster(t, 2, grouptest.Options{Relayed: true, ElectionTimeout: steady.ElectionTimeout})
+	c := grouptest.StartCluster(t, 2, grouptest.Options{Relayed: true, ElectionTimeout: grouptest.SteadyTimeout})
 	m := &move{t: t, cluster: c, from: c.Shards[0], to: c.Shards[1]}
 	m.source, m.target = m.from.AwaitLeader(t), m.to.AwaitLeader(t)
 	offered := keyIn(0, "k")
@@ -220,7 +224,7 @@ func TestQueriesAcrossShards(t *testing.T) {
 func TestNewShardIsLikeTheOthers(t *testing.T) {
 	t.Parallel()
 	const library = "#!lua name=lib\nredis.register_function('f', function() return 7 end)"
-	c := grouptest.NewCluster(grouptest.Options{Password: "secret"})
+	c := grouptest.NewCluster(steadyWithPassword)
 	first, second := c.NewGroup(t), c.NewGroup(t)
 	c.Assemble(t, first)
 	first.Must(t, "ACL", "SETUSER", "app", "on", ">pw", "~*", "+@all")
@@ -273,7 +277,7 @@ func allNodes(c *grouptest.Cluster) (nodes []*grouptest.Node) {
 // One command on any node changes the users of all shards, including one that is down.
 func TestUsersAreClusterWide(t *testing.T) {
 	t.Parallel()
-	c := grouptest.StartCluster(t, 3, grouptest.Options{ElectionTimeout: steady.ElectionTimeout, Password: "secret"})
+	c := grouptest.StartCluster(t, 3, steadyWithPassword)
 	for _, n := range allNodes(c) { // as a client does that follows the command's tip
 		wantReply(t, n, "OK", "ACL", "SETUSER", "app", "on", ">pw", "~*", "+@all")
 	}
@@ -308,7 +312,7 @@ func TestUsersAreClusterWide(t *testing.T) {
 // If shards that cannot reach each other change a user, a deletion wins, and other conflicts are left to the operator.
 func TestConcurrentChangesOfUsers(t *testing.T) {
 	t.Parallel()
-	c := grouptest.StartCluster(t, 2, grouptest.Options{Relayed: true})
+	c := grouptest.StartCluster(t, 2, grouptest.Options{Relayed: true, ElectionTimeout: grouptest.SteadyTimeout})
 	a, b := c.Shards[0], c.Shards[1]
 	a.Must(t, "ACL", "SETUSER", "gone", "on", ">pw")
 	a.Must(t, "ACL", "SETUSER", "torn", "on", ">pw")
@@ -354,13 +358,13 @@ func TestClusterWithTLS(t *testing.T) {
 // An operator's mistake gives a clear error, and changes nothing.
 func TestRefusedChangesOfTheCluster(t *testing.T) {
 	t.Parallel()
-	c := grouptest.NewCluster(grouptest.Options{ElectionTimeout: steady.ElectionTimeout, Password: "secret"})
+	c := grouptest.NewCluster(steadyWithPassword)
 	first, second := c.NewGroup(t), c.NewGroup(t)
 	c.Assemble(t, first)
 	member := first.AwaitLeader(t)
 	meet := member.MeetCommand()
 	alone := func(name string, args ...string) *grouptest.Node {
-		g := grouptest.New(t, grouptest.Options{Name: name, Password: "secret", ElectionTimeout: steady.ElectionTimeout})
+		g := grouptest.New(t, grouptest.Options{Name: name, Password: "secret", ElectionTimeout: grouptest.SteadyTimeout})
 		g.Nodes, g.Passwords = g.Nodes[:1], []string{"secret", "other"}
 		restart(t, g.Nodes[0], args...)
 		return g.AwaitLeader(t)

@@ -88,7 +88,7 @@ func killAll(t *testing.T, nodes []*grouptest.Node) {
 // "Creating a cluster", "Adding a shard" and "Removing a shard". The shard that leaves is the first.
 func TestCreateGrowAndShrink(t *testing.T) {
 	t.Parallel()
-	c := grouptest.NewCluster(grouptest.Options{ElectionTimeout: steady.ElectionTimeout, Password: "secret"})
+	c := grouptest.NewCluster(steadyWithPassword)
 	a, b, added := c.NewGroup(t), c.NewGroup(t), c.NewGroup(t)
 	for _, g := range []*grouptest.Group{a, b, added} {
 		for _, n := range g.Nodes {
@@ -238,7 +238,7 @@ func recoverFrom(t *testing.T, g *grouptest.Group, survivor *grouptest.Node) {
 // "A shard has lost its majority". The survivor has missed one slot that left the shard, and one that came.
 func TestShardHasLostItsMajority(t *testing.T) {
 	t.Parallel()
-	c := grouptest.StartCluster(t, 3, grouptest.Options{})
+	c := grouptest.StartCluster(t, 3, steady)
 	fill(t, c)
 	lost, other, bystander := c.Shards[0], c.Shards[1], c.Shards[2]
 	survivor := lost.Others(lost.AwaitHealthy(t))[0]
@@ -277,12 +277,13 @@ func TestShardHasLostItsMajority(t *testing.T) {
 // If the old ones return after all, they stop serving.
 func TestShardHasLostAllDisks(t *testing.T) {
 	t.Parallel()
-	c := grouptest.StartCluster(t, 2, grouptest.Options{Password: "secret"})
+	c := grouptest.StartCluster(t, 2, steadyWithPassword)
 	old, other := c.Shards[0], c.Shards[1]
 	killAll(t, old.Nodes)
 	awaitLeaderProblem(t, other, "the shard 's1' is down")
 	fresh := grouptest.Start(t, grouptest.Options{
-		Name: "s1", Password: "secret", Args: []string{"--raft-cluster", grouptest.ClusterName},
+		Name: "s1", Password: "secret", ElectionTimeout: grouptest.SteadyTimeout,
+		Args: []string{"--raft-cluster", grouptest.ClusterName},
 	})
 	key := keyIn(lowSlot, "k")
 	wantReply(t, fresh.AwaitLeader(t), "CLUSTERDOWN", "GET", key)

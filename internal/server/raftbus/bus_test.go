@@ -1,6 +1,7 @@
 package raftbus
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -26,6 +27,7 @@ type testNode struct {
 	status   atomic.Pointer[raftgroup.Status]
 	password atomic.Pointer[string]
 	received chan raftgroup.Message
+	neighbor atomic.Pointer[[]byte] // the one key that the node knows in other shards
 }
 
 func (n *testNode) ID() uint64                   { return n.target.ID }
@@ -54,6 +56,9 @@ func startNode(t *testing.T, id uint64, password string) *testNode {
 	n.bus = New(t.Context(), Config{Group: "g", ElectionTimeout: time.Hour}, n, n, logfile.New())
 	n.bus.Handle("open", LoggedIn, echo)
 	n.bus.Handle("private", Members, echo)
+	n.bus.Handle("shards", Shards, echo)
+	n.neighbor.Store(new([]byte))
+	n.bus.OpenToCluster("shop", func(key []byte) bool { return bytes.Equal(key, *n.neighbor.Load()) })
 	if err := n.bus.Listen(0); err != nil {
 		t.Fatal(err)
 	}
@@ -62,6 +67,12 @@ func startNode(t *testing.T, id uint64, password string) *testNode {
 	n.bus.SetCredentials(nodeauth.NewKeyring(func([]byte) error { return nil }), []string{password})
 	n.bus.Start()
 	return n
+}
+
+// key makes the node the only member of its group, and returns its public key.
+func (n *testNode) key() []byte {
+	n.status.Store(&raftgroup.Status{Members: []raftgroup.MemberStatus{{Member: raftgroup.Member{ID: n.ID()}}}})
+	return n.bus.MemberKey(n.ID())
 }
 
 // echo refuses with its request, unless that is empty. It then fails with the text of the first frame.
@@ -99,6 +110,21 @@ func TestServices(t *testing.T) {
 	a.wantResult(t, b.target, "other", "", "no service 'other'")
 	a.wantResult(t, Target{Address: b.target.Address, ID: 3}, "open", "", "not 0000000000000003")
 	startNode(t, 3, "guess").wantResult(t, b.target, "open", "", "wrong password")
+}
+
+// A node of another shard can use only the services for shards, and needs a password only until its key is known.
+func TestLoginOfShards(t *testing.T) {
+	a, b := startNode(t, 1, "secret"), startNode(t, 2, "secret")
+	stranger := Target{Address: b.target.Address, Shard: &Shard{MayBeNew: true}}
+	a.wantResult(t, stranger, "shards", "", "served")
+	a.wantResult(t, stranger, "open", "", "another kind of login")
+	a.wantResult(t, b.target, "shards", "", "another kind of login")
+
+	c := startNode(t, 3, "old")
+	known := Target{Address: b.target.Address, Shard: &Shard{Keys: [][]byte{b.key()}}}
+	c.wantResult(t, known, "shards", "", "wrong password")
+	b.neighbor.Store(new(c.key()))
+	c.wantResult(t, known, "shards", "", "served")
 }
 
 func TestMembersNeedNoPassword(t *testing.T) {

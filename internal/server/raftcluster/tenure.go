@@ -92,7 +92,7 @@ func (t *tenure) update(f func(w *keyspace.Worker) error) error {
 		err := f(w)
 		return errors.Join(err, t.logTable(w))
 	})
-	if t.ctx.Err() != nil {
+	if err != nil && t.ctx.Err() != nil {
 		return raftgroup.ErrNotLeader
 	}
 	return err

@@ -328,7 +328,7 @@ func (g *Group) Stop() {
 
 // setState records a new state of the member, and publishes the layout with it. It does not block.
 func (g *Group) setState(s *raftgroup.Status) {
-	topology := topologyOf(g.dir.Group, s) // unlike g.cfg, it needs no gate
+	topology := topologyOf(g.dir.Group, s)
 	if g.state.Load().Leader != "" {
 		g.leaderKnown.Store(int64(now()))
 	}

@@ -169,7 +169,7 @@ func (g *Group) Info(i *infotext.Writer) {
 }
 
 // Topology returns the group as SENTINEL and CLUSTER describe it.
-func (g *Group) Topology() discovery.Topology { return topologyOf(g.cfg.RaftGroup, g.status.Load()) }
+func (g *Group) Topology() discovery.Topology { return topologyOf(g.dir.Group, g.status.Load()) }
 
 func topologyOf(name string, s *raftgroup.Status) discovery.Topology {
 	t := discovery.Topology{Name: name, Term: s.Term, Self: -1, Leader: -1}
