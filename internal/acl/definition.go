@@ -23,6 +23,19 @@ func (u *User) Definition() []string {
 	return append(rules, u.ownPermissions.Definition()...)
 }
 
+// WithoutRoles returns a user's definition without the roles for which drop returns true.
+func WithoutRoles(definition []string, drop func(role string) bool) (kept []string) {
+	for _, rule := range definition {
+		list, hasRoles := strings.CutPrefix(rule, "role=")
+		if !hasRoles {
+			kept = append(kept, rule)
+		} else if roles := slices.DeleteFunc(strings.Split(list, ","), drop); len(roles) != 0 {
+			kept = append(kept, "role="+strings.Join(roles, ","))
+		}
+	}
+	return kept
+}
+
 // Definition returns the rules that recreate the permissions, as for DefineRole.
 func (p permissions) Definition() (rules []string) {
 	for i := range p {

@@ -231,7 +231,9 @@ func (c *Ctx) dbArg(i int) (db *keyspace.DB, ok bool) {
 }
 
 // oneDatabase reports whether only database 0 is available, which is the default in cluster mode.
-func (c *Ctx) oneDatabase() bool { return c.Cfg.Failover() == config.ByGossip && c.Cfg.ClusterDatabases <= 1 }
+func (c *Ctx) oneDatabase() bool {
+	return c.Cfg.Failover() == config.ByGossip && c.Cfg.ClusterDatabases <= 1
+}
 
 // dbAt returns database n. If that database does not exist, it replies with an error.
 func (c *Ctx) dbAt(n int64) (db *keyspace.DB, ok bool) {

@@ -185,6 +185,22 @@ func (db *DB) touchAllWatched(w *Worker, replacement *DB) {
 	}
 }
 
+// TouchSlots marks the watchers of all keys in some slots as changed, whether or not the keys exist. It is called when
+// another server begins to change them. The gate must be held exclusively.
+func (s *Space) TouchSlots(has func(slot int) bool) {
+	for _, st := range s.stripes {
+		for id, list := range st.watched {
+			if !has(s.SlotOf(list[0].key)) {
+				continue
+			}
+			for _, it := range list {
+				it.watcher.changed.Store(true)
+			}
+			st.keepWatched(id, list, nil)
+		}
+	}
+}
+
 // TouchLoaded marks the watchers of all existing keys as changed, and adds the awaited keys to w.Ready. It is called
 // after a load into the emptied keyspace, which does neither. The gate must be held exclusively.
 func (s *Space) TouchLoaded(w *Worker) {

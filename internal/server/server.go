@@ -98,6 +98,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 		})
 		s.shard = raftcluster.New(e, raftcluster.Subsystems{
 			Group: s.group, Mover: s.slotMigration, Broker: s.broker, Scripts: s.scripts, Indexes: s.search.Indexes,
+			Caches: s.tracking,
 		})
 	} else {
 		cutover.Bind(e, s.slotMigration, s.membership, s.masterRole)

@@ -117,11 +117,31 @@ func TestRedirections(t *testing.T) {
 	watcher.Must(t, "MULTI")
 	watcher.Must(t, "SET", low, "lost")
 	awaitReply(t, first, "blocked_clients:1", "INFO", "clients")
+	cache, optimist := first.Client(t), first.Client(t)
+	cache.Must(t, "HELLO", "3")
+	cache.Must(t, "CLIENT", "TRACKING", "ON")
+	cache.Must(t, "GET", low)
+	optimist.Must(t, "WATCH", low)
 	c.Move(t, c.Shards[1], lowSlot, lowSlot)
 	wantMessage(t, popper, "MOVED 100 "+second.Addr)
 	wantMessage(t, subscriber, "sunsubscribe")
 	watcher.Send("EXEC")
 	wantMessage(t, watcher, "MOVED 100 "+second.Addr)
+	wantMessage(t, cache, "invalidate")
+
+	// The key is missing again when the slot returns. An import leaves the target's functions alone.
+	const library = "#!lua name=lib\nredis.register_function('f', function() return '%s' end)"
+	wantReply(t, first, "lib", "FUNCTION", "LOAD", fmt.Sprintf(library, "new"))
+	wantReply(t, second, "lib", "FUNCTION", "LOAD", fmt.Sprintf(library, "old"))
+	c.AwaitSettled(t)
+	first.Client(t).Must(t, "CLUSTER", "MIGRATION", "IMPORT", "100", "100")
+	awaitReply(t, first, "OK", "SET", keyIn(lowSlot, "other"), "v")
+	wantReply(t, first, "new", "FCALL", "f", "0")
+	optimist.Must(t, "MULTI")
+	optimist.Must(t, "SET", low, "v")
+	if reply := optimist.Must(t, "EXEC"); len(reply.Elems) != 0 {
+		t.Errorf("the transaction replies %s", reply)
+	}
 }
 
 // While the target of an offer is silent, the source serves its other slots, and nothing changes the offered ones.
@@ -145,6 +165,46 @@ func TestOfferWithoutAnswer(t *testing.T) {
 	c.AwaitSettled(t)
 	if got := c.Must(t, offered, "GET", offered); string(got.Text) != "v" {
 		t.Errorf("the key is %s", got)
+	}
+}
+
+// An offer to a shard that is down holds up neither the source's other migrations, nor redis-cli.
+func TestMoveBesideAnOffer(t *testing.T) {
+	t.Parallel()
+	c := grouptest.StartCluster(t, 3, grouptest.Options{Relayed: true, ElectionTimeout: grouptest.SteadyTimeout})
+	m := &move{t: t, cluster: c, from: c.Shards[0], to: c.Shards[1]}
+	m.source, m.target = m.from.AwaitLeader(t), m.to.AwaitLeader(t)
+	third := c.Shards[2].AwaitLeader(t)
+	c.Block(m.to, c.Shards[2])
+	if !moveSteps[slices.IndexFunc(moveSteps, func(s moveStep) bool { return s.name == "offered" })].reach(m) {
+		t.Fatal("the source has made no offer")
+	}
+	killAll(t, m.to.Nodes)
+	if err := m.source.BeginMove(third, 3000, 3000); err != nil {
+		t.Fatal(err)
+	}
+	awaitReply(t, third, "OK", "SET", keyIn(3000, "k"), "v")
+	awaitReply(t, m.source, "MOVED", "GET", keyIn(3000, "k"))
+	mustClusterCLI(t, "", "reshard", m.source.Addr, "--cluster-from", nodeID(t, third), "--cluster-to",
+		nodeID(t, m.source), "--cluster-slots", "1")
+	wantReply(t, m.source, "v", "GET", keyIn(3000, "k"))
+}
+
+// A key that has expired at the source does not return at a target whose clock is behind, whoever brings the offer.
+func TestExpiredKeysStayExpired(t *testing.T) {
+	t.Parallel()
+	c := grouptest.NewCluster(steady)
+	source, target, third := c.NewGroup(t), c.NewGroup(t), c.NewGroup(t)
+	for _, n := range source.Nodes {
+		n.Args = []string{"--clock-offset", "1"}
+	}
+	c.Assemble(t, source, target, third)
+	source.Must(t, "DEBUG", "SET-ACTIVE-EXPIRE", "0")
+	key := keyIn(lowSlot, "lock")
+	source.Must(t, "SET", key, "v", "PX", "1")
+	c.Move(t, target, lowSlot, lowSlot)
+	if reply := target.Must(t, "GET", key); string(reply.Text) == "v" {
+		t.Error("the key has returned")
 	}
 }
 
@@ -272,64 +332,6 @@ func allNodes(c *grouptest.Cluster) (nodes []*grouptest.Node) {
 		nodes = append(nodes, g.Nodes...)
 	}
 	return nodes
-}
-
-// One command on any node changes the users of all shards, including one that is down.
-func TestUsersAreClusterWide(t *testing.T) {
-	t.Parallel()
-	c := grouptest.StartCluster(t, 3, steadyWithPassword)
-	for _, n := range allNodes(c) { // as a client does that follows the command's tip
-		wantReply(t, n, "OK", "ACL", "SETUSER", "app", "on", ">pw", "~*", "+@all")
-	}
-	wantReply(t, c.Shards[2].Nodes[1], "OK", "ACL", "SETUSER", "other", "on", ">pw", "+ping")
-	for _, g := range c.Shards {
-		wantReply(t, g.AwaitLeader(t), "OK", "AUTH", "other", "pw")
-	}
-	session := c.Shards[2].AwaitLeader(t).Client(t)
-	session.Must(t, "AUTH", "app", "pw")
-
-	for _, n := range c.Shards[0].Nodes {
-		n.Kill(t)
-	}
-	c.Shards[1].Must(t, "CONFIG", "SET", "requirepass", "new")
-	for _, g := range c.Shards {
-		g.Passwords = []string{"secret", "new"}
-	}
-	wantReply(t, c.Shards[1].AwaitLeader(t), "1", "ACL", "DELUSER", "app")
-	if reply, err := session.Do("PING"); err == nil {
-		t.Errorf("the deleted user's session on another shard replies %s", reply)
-	}
-	startAll(t, c.Shards[0])
-	for _, n := range allNodes(c) {
-		awaitReply(t, n, "WRONGPASS", "AUTH", "app", "pw")
-		awaitReply(t, n, "WRONGPASS", "AUTH", "secret")
-		wantReply(t, n, "OK", "AUTH", "other", "pw")
-	}
-	awaitCheck(t, "new", c.Shards[0].Nodes[0])
-	c.Verify(t)
-}
-
-// If shards that cannot reach each other change a user, a deletion wins, and other conflicts are left to the operator.
-func TestConcurrentChangesOfUsers(t *testing.T) {
-	t.Parallel()
-	c := grouptest.StartCluster(t, 2, grouptest.Options{Relayed: true, ElectionTimeout: grouptest.SteadyTimeout})
-	a, b := c.Shards[0], c.Shards[1]
-	a.Must(t, "ACL", "SETUSER", "gone", "on", ">pw")
-	a.Must(t, "ACL", "SETUSER", "torn", "on", ">pw")
-	awaitReply(t, b.AwaitLeader(t), "OK", "AUTH", "torn", "pw")
-	c.CutOff(b.Nodes...)
-	a.Must(t, "ACL", "DELUSER", "gone")
-	a.Must(t, "ACL", "SETUSER", "torn", "off")
-	b.Must(t, "ACL", "SETUSER", "gone", "+get")
-	b.Must(t, "ACL", "SETUSER", "torn", "+get")
-	c.Heal()
-	awaitLeaderProblem(t, a, "have changed user:torn at the same time")
-	awaitLeaderProblem(t, b, "have changed user:torn at the same time")
-	wantReply(t, b.AwaitLeader(t), "WRONGPASS", "AUTH", "gone", "pw")
-	wantReply(t, a.AwaitLeader(t), "WRONGPASS", "AUTH", "torn", "pw")
-	a.Must(t, "ACL", "SETUSER", "torn")
-	awaitReply(t, b.AwaitLeader(t), "WRONGPASS", "AUTH", "torn", "pw")
-	awaitCheck(t, "", a.Nodes[0])
 }
 
 // Shards connect with certificates, and name their TLS ports to clients.

@@ -5,6 +5,7 @@ import (
 	"os/exec"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -113,6 +114,7 @@ func TestCreateGrowAndShrink(t *testing.T) {
 	mustClusterCLI(t, "secret", "rebalance", b.Nodes[0].Addr, "--cluster-weight", id+"=0")
 	mustClusterCLI(t, "secret", "del-node", b.Nodes[0].Addr, id)
 	wantReply(t, a.AwaitLeader(t), "has been removed", b.Nodes[0].MeetCommand()...)
+	wantReply(t, a.AwaitLeader(t), "no longer a part of the cluster", "ACL", "DELUSER", "app")
 	killAll(t, a.Nodes)
 	c.Shards = c.Shards[1:]
 	c.AwaitSettled(t)
@@ -302,5 +304,31 @@ func TestShardHasLostAllDisks(t *testing.T) {
 	c.Move(t, other, lowSlot, lowSlot)
 	if got := other.Must(t, "GET", key); string(got.Text) != "restored" {
 		t.Errorf("the key is %s", got)
+	}
+}
+
+// Two replacements at new addresses find each other through the remaining shard.
+func TestTwoShardsHaveLostAllDisks(t *testing.T) {
+	t.Parallel()
+	c := grouptest.StartCluster(t, 3, steady)
+	survivor := c.Shards[0]
+	for i, old := range c.Shards[1:] {
+		killAll(t, old.Nodes)
+		c.Shards[1+i] = grouptest.Start(t, grouptest.Options{
+			Name: old.Name(), ElectionTimeout: grouptest.SteadyTimeout,
+			Args: []string{"--raft-cluster", grouptest.ClusterName},
+		})
+	}
+	var commands sync.WaitGroup
+	for _, g := range c.Shards[1:] {
+		awaitLeaderProblem(t, survivor, "the shard '"+g.Name()+"' is down")
+	}
+	for _, g := range c.Shards[1:] {
+		leader := g.AwaitLeader(t)
+		commands.Go(func() { _, _ = leader.Do(append(survivor.Nodes[0].MeetCommand(), "REPLACE")...) })
+	}
+	commands.Wait()
+	for _, g := range c.Shards[1:] {
+		awaitLeaderProblem(t, g, "may have lost keys")
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/zeebo/xxh3"
 
+	"vermilion/internal/acl"
 	"vermilion/internal/keyspace"
 )
 
@@ -47,6 +48,7 @@ func (st *State) MergeUsers(w *keyspace.Worker, data []byte) (conflicts []string
 	}
 	current, theirs := &st.users.group.access, other.items()
 	record, change := st.versions.merge(current.items(), &versions, theirs)
+	dropDeletedRoles(current.items(), change)
 	if len(record.stamps) != 0 || !maps.Equal(record.seen, st.versions.seen) {
 		err = st.proposers.versions.Propose(w, record.encode(nil))
 	}
@@ -58,6 +60,19 @@ func (st *State) MergeUsers(w *keyspace.Worker, data []byte) (conflicts []string
 		conflicts = slices.Sorted(maps.Keys(current.items().changeTo(theirs)))
 	}
 	return conflicts, err
+}
+
+// dropDeletedRoles extends a change of the items, so that no user has a role that does not exist afterwards. One shard
+// can delete a role while another gives it to a user.
+func dropDeletedRoles(items, change definitions) {
+	items.update(change)
+	isDeleted := func(role string) bool { return items[rolePrefix+role] == nil }
+	for item, rules := range items {
+		kept := acl.WithoutRoles(rules, isDeleted)
+		if strings.HasPrefix(item, userPrefix) && !slices.Equal(kept, rules) {
+			change[item] = kept
+		}
+	}
 }
 
 // items returns the definitions by the names that they have in a Request.

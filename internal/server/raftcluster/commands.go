@@ -1,13 +1,9 @@
 package raftcluster
 
 import (
-	"maps"
-	"strings"
-
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/groupstate"
 	"vermilion/internal/server/raftbus"
 )
 
@@ -75,44 +71,6 @@ func onlyForPeers(run engine.Handler) engine.Handler {
 			c.Error("ERR CLUSTER SYNCSLOTS is only for the nodes of this durable cluster")
 		}
 	}
-}
-
-// clusterWide wraps a command that may change the group's users, settings or scripts. Cluster clients send it to any
-// node or to all, so a follower passes it to its leader. The reply to a change of the users waits for the other shards.
-func (s *Shard) clusterWide(run engine.Handler) engine.Handler {
-	return func(session *engine.Session, c *command.Ctx) {
-		t, shared := s.tenure.Load(), s.group.Shared
-		if t == nil && s.mayForward(session, c) {
-			request, leader := resp.AppendCommand(nil, wordsOf(c)...), s.currentLayout().Self.MasterID
-			session.Loop.DeferReplyFunc(c, func() []byte { return s.forward(leader, request) })
-			return
-		}
-		before := shared.SeenUserChanges()
-		run(session, c)
-		if after := shared.SeenUserChanges(); t != nil && !maps.Equal(before, after) {
-			signal(t.changed)
-			done := make(chan struct{})
-			session.Loop.DeferReplyUntil(done)
-			go t.awaitUsers(after, done)
-		}
-	}
-}
-
-// mayForward reports whether a follower passes a command to its leader. One that is behind may not know that the
-// client's permissions have been revoked. The leader would also have other files, and other parameters of its own.
-func (s *Shard) mayForward(session *engine.Session, c *command.Ctx) bool {
-	name := c.Row.FullName()
-	return s.state.Load().Table != nil && !s.group.IsBehind() && !session.Auth.Peer && c.MayBlock() && !c.InScript &&
-		name != "acl|load" && (name != "config|set" || groupstate.SetsOnlyGroupParameters(c))
-}
-
-// wordsOf returns the arguments of a subcommand under its original name.
-func wordsOf(c *command.Ctx) []string {
-	words := strings.Split(c.Row.FullName(), "|")
-	for _, arg := range c.Args[2:] {
-		words = append(words, string(arg))
-	}
-	return words
 }
 
 func clusterHelp(_ *engine.Session, c *command.Ctx) {

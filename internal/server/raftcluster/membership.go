@@ -258,20 +258,20 @@ func (s *Shard) askForSeed(address string) (*seed, error) {
 
 // firstTable returns the table with which a group enters the cluster.
 func (from *seed) firstTable(self slottable.Identity, replaces bool) (*slottable.Table, error) {
-	for id, shard := range from.Table.Shards {
-		switch {
-		case shard.Left || shard.Name != self.Name:
-		case !replaces:
-			return nil, fmt.Errorf("the cluster already has a shard named '%s'. Choose another raft-group, or if "+
-				"that shard has lost all its disks, add REPLACE to CLUSTER MEET", self.Name)
-		case !from.Groups[id].Down:
-			return nil, fmt.Errorf("the shard '%s' is not known to be down; stop all its nodes first", self.Name)
-		default:
-			return slottable.Replace(from.Table, id, self.History)
-		}
-	}
-	if replaces {
+	namesakes := slices.DeleteFunc(slices.Sorted(maps.Keys(from.Table.Shards)), func(id slottable.ShardID) bool {
+		return from.Table.Shards[id].Left || from.Table.Shards[id].Name != self.Name
+	})
+	down := slices.IndexFunc(namesakes, func(id slottable.ShardID) bool { return from.Groups[id].Down })
+	switch {
+	case replaces && down >= 0:
+		return slottable.Replace(from.Table, namesakes[down], self.History)
+	case replaces && len(namesakes) == 0:
 		return nil, fmt.Errorf("the cluster has no shard named '%s' to replace", self.Name)
+	case replaces:
+		return nil, fmt.Errorf("the shard '%s' is not known to be down; stop all its nodes first", self.Name)
+	case len(namesakes) != 0:
+		return nil, fmt.Errorf("the cluster already has a shard named '%s'. Choose another raft-group, or if "+
+			"that shard has lost all its disks, add REPLACE to CLUSTER MEET", self.Name)
 	}
 	if err := checkAllPresent(from.Groups); err != nil {
 		return nil, err

@@ -171,6 +171,7 @@ func (a authority) awaitOutcome(j *slotmigration.Export, e export) error {
 	ctx := a.mover.Context()
 	if !await(ctx, decisionTimeouts*a.timeout, isDecided) && ctx.Err() == nil {
 		j.ReportUnresolved(errors.New("the target shard has not answered the offer"))
+		j.LeaveQueue()
 	}
 	if !await(ctx, math.MaxInt64, isDecided) {
 		return context.Cause(ctx)

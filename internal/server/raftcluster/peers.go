@@ -10,10 +10,8 @@ import (
 	"strconv"
 
 	"vermilion/internal/acl"
-	"vermilion/internal/base/crash"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/server/groupstate"
 	"vermilion/internal/server/listen"
 	"vermilion/internal/server/raftbus"
 	"vermilion/internal/slottable"
@@ -124,27 +122,4 @@ func (s *Shard) askLeader(leader string, request []byte) (resp.Value, error) {
 		await(s.ctx, s.timeout, func() bool { return s.engine.Changes.Offsets().Stream >= role.Elems[1].Int })
 	}
 	return reply, nil
-}
-
-// awaitUsers closes done when every shard that is not down has reported that it has the given changes of the users.
-func (t *tenure) awaitUsers(changes groupstate.Vector, done chan<- struct{}) {
-	defer crash.Guard()
-	defer close(done)
-	var lacking []string
-	await(t.ctx, t.operationTimeout(), func() bool {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		lacking = nil
-		allDown := true
-		for id, g := range t.state.Load().Groups {
-			if c := t.contacts[id]; c == nil || c.latest == nil || !c.latest.Users.Seen.Covers(changes) {
-				lacking = append(lacking, g.Name)
-				allDown = allDown && g.Down
-			}
-		}
-		return allDown
-	})
-	if len(lacking) != 0 {
-		t.log.Warningf("The shards %q will get a change of the users when they answer again", lacking)
-	}
 }

@@ -72,6 +72,15 @@ func (t *tenure) noteCall(id slottable.ShardID, from *group) {
 	}
 }
 
+// suggest makes the next attempt to poll a shard go to the leader that a third shard has named.
+func (t *tenure) suggest(id slottable.ShardID, g *group) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if c := t.contacts[id]; c != nil && c.hint == "" {
+		c.hint = busAddress(g.Nodes[g.Leader])
+	}
+}
+
 func busAddress(n discovery.Node) string {
 	return config.RaftAddress{Host: n.Host, Port: n.Port, BusPort: n.BusPort}.String()
 }
@@ -210,9 +219,12 @@ const maxClockWait = 2 * time.Second
 
 // awaitClock delays an answer that offers slots, so that no key returns that has expired at the source.
 func (c *contact) awaitClock(a *answer) {
-	self := c.state.Load().Table.Self
-	isOffer := func(row slottable.Row) bool { return row.Owner == c.id && row.Target == self }
-	if a.Report.Table == nil || !slices.ContainsFunc(a.Report.Table.Rows, isOffer) {
+	if a.Report.Table == nil {
+		return
+	}
+	// The clock of a shard that passes an offer on says nothing, so the source's own answer gets the time to arrive.
+	await(c.ctx, maxClockWait, func() bool { return !c.hasOpenOffer(a.Report.Table, false) })
+	if !c.hasOpenOffer(a.Report.Table, true) {
 		return
 	}
 	if behind := time.UnixMilli(a.Clock).Sub(c.engine.Space.Now()); behind > maxClockWait {
@@ -221,6 +233,16 @@ func (c *contact) awaitClock(a *answer) {
 	} else if behind > 0 {
 		sleep(c.ctx, behind)
 	}
+}
+
+// hasOpenOffer reports whether the polled shard's table has an offer that this shard has yet to decide, from the polled
+// shard itself or else from a third.
+func (c *contact) hasOpenOffer(table *slottable.Table, direct bool) bool {
+	own := c.state.Load().Table
+	return slices.ContainsFunc(table.Rows, func(row slottable.Row) bool {
+		isOpen := row.Target == own.Self && own.Rows.At(row.From).Generation <= row.Generation
+		return isOpen && (row.Owner == c.id) == direct
+	})
 }
 
 // takeIn logs the news in an answer. It reports whether the next poll must be answered even if there is no news. w must
@@ -263,9 +285,12 @@ func (c *contact) takeInDetails(w *keyspace.Worker, a *answer) (err error) {
 	}
 	errs := []error{c.setGroup(w, c.id, r.Group)}
 	for id, g := range a.Groups {
-		if _, known := c.state.Load().Groups[id]; !known { // otherwise only that shard's own word counts
+		switch known, isKnown := c.state.Load().Groups[id]; {
+		case !isKnown:
 			g.Down = false
 			errs = append(errs, c.setGroup(w, id, g))
+		case known.Down && !g.Down: // only that shard's own word counts, but it may have moved
+			c.suggest(id, &g)
 		}
 	}
 	var conflicts []string

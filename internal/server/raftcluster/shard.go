@@ -26,6 +26,7 @@ type Subsystems struct {
 	Broker  *pubsub.Broker
 	Scripts *scripting.Scripting
 	Indexes Indexes
+	Caches  keyspace.Listener // the tracking of the clients' caches
 }
 
 // Indexes are the definitions of the search indexes. The gate is held exclusively for these calls.
@@ -45,6 +46,7 @@ type Shard struct {
 	mover   *slotmigration.Manager
 	scripts *scripting.Scripting
 	indexes Indexes
+	caches  keyspace.Listener
 
 	name    string        // raft-cluster
 	timeout time.Duration // raft-election-timeout
@@ -67,7 +69,7 @@ type Shard struct {
 func New(e *engine.Engine, sub Subsystems) *Shard {
 	s := &Shard{
 		engine: e, log: e.Log, group: sub.Group, bus: sub.Group.Bus(), mover: sub.Mover, scripts: sub.Scripts,
-		indexes: sub.Indexes, name: e.Cfg.RaftCluster,
+		indexes: sub.Indexes, caches: sub.Caches, name: e.Cfg.RaftCluster,
 		timeout: time.Duration(e.Cfg.RaftElectionTimeout) * time.Millisecond,
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())

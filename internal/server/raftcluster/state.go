@@ -202,11 +202,24 @@ func (k kind) Apply(data []byte) error {
 	k.install(next)
 	if previous.Table == nil {
 		k.indexes.BeginVersions()
+	} else if r.Table != nil {
+		k.invalidateLostSlots(previous, next)
 	}
 	if r.Table != nil || r.Stale != nil || r.Trimmed != nil || r.Groups != nil {
 		k.updateSlotMap()
 	}
 	return nil
+}
+
+// invalidateLostSlots tells the clients that watch or cache keys that another shard may now change them. Deleting the
+// keys later would not reach those that have found a key missing.
+func (k kind) invalidateLostSlots(previous, next *state) {
+	lost := previous.owned()
+	lost.RemoveAll(new(next.owned()))
+	if lost != (layout.SlotSet{}) {
+		k.engine.Space.TouchSlots(lost.Has)
+		k.caches.Flushed(k.engine.Space.GateHolder(), nil)
+	}
 }
 
 // Snapshot implements groupstate.Kind.

@@ -77,3 +77,16 @@ func FuzzRecord(f *testing.F) {
 		}
 	})
 }
+
+func TestRepeatedName(t *testing.T) {
+	st := state{Table: &slottable.Table{Shards: map[slottable.ShardID]slottable.Shard{
+		"a": {Name: "s1"}, "b": {Name: "s1", Left: true}, "c": {Name: "s2"},
+	}}}
+	if name := st.repeatedName(); name != "" {
+		t.Errorf("%s is repeated", name)
+	}
+	st.Table.Shards["d"] = slottable.Shard{Name: "s2"}
+	if name := st.repeatedName(); name != "s2" {
+		t.Errorf("got %q, want s2", name)
+	}
+}

@@ -42,11 +42,27 @@ func (s *Shard) Problem() string {
 			add("the shard '%s' is down or cut off%s%s", g.Name, t.describeFailure(id), st.describeOffers(id))
 		}
 	}
+	if name := st.repeatedName(); name != "" {
+		add("two shards have joined with the name '%s'; remove one of them", raftbus.Printable(name))
+	}
 	if t != nil && !st.mayReveal() && s.ownGroup(st).checkPresent() != nil {
 		add("no slot moves to or from this shard until all its nodes have stored that a shard has joined or left; " +
 			"start the missing node, or use RAFT REMOVE")
 	}
 	return strings.Join(append(problems, t.differences()...), "; ")
+}
+
+// repeatedName returns a name that two members have, or "". Groups that join at the same time cannot know of each
+// other.
+func (st *state) repeatedName() string {
+	seen := map[string]bool{}
+	for _, shard := range st.Table.Shards {
+		if !shard.Left && seen[shard.Name] {
+			return shard.Name
+		}
+		seen[shard.Name] = seen[shard.Name] || !shard.Left
+	}
+	return ""
 }
 
 // describeAwaited names the shards for which the fence waits. t may be nil.
@@ -108,9 +124,10 @@ func (t *tenure) differences() (list []string) {
 			list = append(list, fmt.Sprintf("the shard '%s' differs in %s", groups[id].Name, formatList(names)))
 		}
 		if len(c.conflicts) != 0 {
-			list = append(list, fmt.Sprintf("the shard '%s' and this one have changed %s at the same time, and "+
-				"each keeps its version; change it again on the shard whose version is right",
-				groups[id].Name, formatList(c.conflicts)))
+			list = append(list, describeConflicts(groups[id].Name, c.conflicts))
+		}
+		if !c.latest.Users.Seen.Covers(t.unconfirmed) {
+			list = append(list, describeLacking([]string{groups[id].Name}))
 		}
 	}
 	slices.Sort(list)

@@ -10,6 +10,7 @@ import (
 	"vermilion/internal/keyspace"
 	"vermilion/internal/layout"
 	"vermilion/internal/raftgroup"
+	"vermilion/internal/server/groupstate"
 	"vermilion/internal/server/slotmigration"
 	"vermilion/internal/slottable"
 )
@@ -33,6 +34,8 @@ type tenure struct {
 	mu       sync.Mutex // leaf lock
 	contacts map[slottable.ShardID]*contact
 	awaited  []slottable.ShardID // the shards for which the fence waits
+	// unconfirmed is the last change of the users for which a command has waited in vain, or nil.
+	unconfirmed groupstate.Vector
 }
 
 // roleChanged begins or ends a tenure. The gate is held exclusively.

@@ -17,7 +17,8 @@ import (
 //
 // The rest of this file has the steps with which an Authority completes a migration.
 type Authority interface {
-	// BeginExport returns an error if the slots may not leave this node. The previous export has ended by then.
+	// BeginExport returns an error if the slots may not leave this node. The previous export has ended by then, or
+	// has left the queue.
 	BeginExport(w *keyspace.Worker, move *Move) error
 	// PrepareImport marks slots as stale because their keys are about to arrive from the node source. After an error
 	// that wraps ErrBehind, the source tries again.
@@ -150,6 +151,13 @@ func (j *Export) ReportUnresolved(cause error) {
 		"unavailable until the outcome is known: %v"
 	j.manager.log.Warningf(format, j.task.ID, j.task.Target, j.task.rangesText(), cause)
 	j.manager.setPhase(j.task, phaseOffered, "The outcome is not known yet: "+cause.Error())
+}
+
+// LeaveQueue lets the next export begin, while this one, which has committed, waits for its outcome.
+func (j *Export) LeaveQueue() {
+	_ = j.manager.Exclusively(j.detach) // fails only at shutdown
+	j.leftQueue = true
+	j.manager.runQueue(j.manager.nextJob())
 }
 
 // Move returns the migration. The caller must not modify it.

@@ -43,6 +43,7 @@ type Export struct {
 	began      time.Time // when the snapshot started
 	lastSent   time.Time // when data was last sent
 	reported   time.Time // when PROGRESS was last sent
+	leftQueue  bool      // see LeaveQueue
 }
 
 // startExport queues an export job for t. If sendReply is not nil, it is called with the reply when the job ends.
@@ -54,12 +55,20 @@ func (m *Manager) startExport(t *task, sendReply func(reply []byte)) {
 	first := len(m.jobs) == 1
 	m.mu.Unlock()
 	if first {
-		m.spawn(func() {
-			for ; j != nil; j = m.nextJob() {
-				j.finish(j.run())
-			}
-		})
+		m.runQueue(j)
 	}
+}
+
+// runQueue runs the jobs in the queue on a new goroutine. j is the first of them, or nil.
+func (m *Manager) runQueue(j *Export) {
+	m.spawn(func() {
+		for ; j != nil; j = m.nextJob() {
+			j.finish(j.run())
+			if j.leftQueue {
+				return
+			}
+		}
+	})
 }
 
 // nextJob removes the first job from the queue and returns its successor, or nil. Both steps happen in one critical
@@ -120,9 +129,13 @@ func (j *Export) run() error {
 	if err := j.manager.Exclusively(j.attach); err != nil {
 		return err
 	}
-	defer j.manager.Exclusively(j.detach) //nolint:errcheck // fails only at shutdown
+	defer func() {
+		if !j.leftQueue {
+			_ = j.manager.Exclusively(j.detach) // fails only at shutdown
+		}
+	}()
 	j.manager.setPhase(j.task, phaseSnapshot, "")
-	if j.sendReply != nil {
+	if j.sendReply != nil && !j.manager.engine.InGroup() { // a shard of a durable cluster gets them when it joins
 		if err := j.sendLibraries(); err != nil {
 			return err
 		}

@@ -18,7 +18,8 @@ func (m *Manager) reshard() error {
 		return err
 	}
 	_ = m.check(true) // sets m.problems
-	if m.problems > 0 {
+	// A durable cluster refuses what is unsafe by itself, and moves slots while other shards are down.
+	if m.problems > 0 && !m.durable {
 		return stderrf("*** Please fix your cluster problems before resharding")
 	}
 	if err := m.askSlots(); err != nil {
