@@ -33,6 +33,10 @@ func (s *Session) redirectToLeader(c *command.Ctx, row *cmdtable.Row) string {
 	switch {
 	case !isCommon:
 		return ErrCrossSlot
+	case slot < 0 && row == publishRow && !c.InScript && !s.Auth.Peer && e.Slots.Owner[0] != nil:
+		// A shard without slots may leave the cluster, and then reaches no subscribers. Clients with an old list of
+		// masters would go on publishing here until a redirection makes them reload it.
+		return s.RedirectTo("MOVED", 0, e.Slots.Owner[0])
 	case slot < 0 || !e.Conditions.Any(NotLeader):
 		return ""
 	}
