@@ -136,7 +136,7 @@ func writeSession(w http.ResponseWriter, r *http.Request, v *session, commands [
 		"open": v.server.User+v.server.Password == "", "reading": v.readOnly.Load(), "fixed": v.target.readOnly}
 	switch {
 	case v.group != nil:
-		response["raft"] = v.group.name
+		response["raft"], response["durableCluster"] = v.group.name, v.group.cluster
 	case v.server.Master != "":
 		response["master"], response["sentinels"] = v.server.Master, v.server.Hosts
 	}
@@ -273,7 +273,7 @@ func (a *api) command(w http.ResponseWriter, r *http.Request, v *session) {
 		var replies []resp.Value
 		replies, err = v.run(ctx, q.Node, q.DB, commands)
 		if err == nil && !changesConnState(commands) {
-			err = v.followRedirects(ctx, q.Node, commands, replies)
+			err = v.followRedirects(ctx, q.Node, q.DB, commands, replies)
 		}
 		result = appendNamed(nil, "replies", replies)
 	}

@@ -35,7 +35,7 @@ func (v *session) runIf(ctx context.Context, host string, db int, cond *conditio
 		if to.host == "" {
 			return result, v.cause(ctx, err)
 		}
-		dest, db = to, 0
+		dest = to
 	}
 	return nil, fmt.Errorf("too many cluster redirections; the last one was to %s", dest.host)
 }

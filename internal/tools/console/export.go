@@ -60,7 +60,7 @@ func (e *exporter) do(args ...string) (resp.Value, error) {
 	commands := []command{args}
 	replies, err := e.v.run(ctx, e.host, e.db, commands)
 	if err == nil {
-		err = e.v.followRedirects(ctx, e.host, commands, replies)
+		err = e.v.followRedirects(ctx, e.host, e.db, commands, replies)
 	}
 	if err == nil && replies[0].IsError() {
 		err = errors.New(replies[0].Str)

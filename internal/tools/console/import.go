@@ -140,7 +140,7 @@ func (i *importer) run(commands []command) ([]resp.Value, error) {
 	defer cancel()
 	replies, err := i.v.run(ctx, "", i.db, commands)
 	if err == nil {
-		err = i.v.followRedirects(ctx, "", commands, replies)
+		err = i.v.followRedirects(ctx, "", i.db, commands, replies)
 	}
 	for n, r := range replies {
 		if err == nil && r.IsError() {

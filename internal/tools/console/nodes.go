@@ -136,14 +136,15 @@ func parseRedirection(r resp.Value, sender string) redirection {
 }
 
 // followRedirects reruns each redirected command on the node that its reply names, and updates replies in place.
-func (v *session) followRedirects(ctx context.Context, sender string, commands []command, replies []resp.Value) error {
-	return v.followRedirectsN(ctx, cmp.Or(sender, v.server.Hosts[0]), commands, replies, maxRedirects)
+func (v *session) followRedirects(ctx context.Context, sender string, db int, commands []command,
+	replies []resp.Value) error {
+	return v.followRedirectsN(ctx, cmp.Or(sender, v.server.Hosts[0]), db, commands, replies, maxRedirects)
 }
 
 // followRedirectsN follows at most limit redirections per command, because nodes with different views of the cluster
 // may redirect in a cycle.
-func (v *session) followRedirectsN(ctx context.Context, sender string, commands []command, replies []resp.Value,
-	limit int) error {
+func (v *session) followRedirectsN(ctx context.Context, sender string, db int, commands []command,
+	replies []resp.Value, limit int) error {
 	byTarget := map[redirection][]int{} // indexes into commands
 	for i, r := range replies {
 		to := parseRedirection(r, sender)
@@ -157,12 +158,12 @@ func (v *session) followRedirectsN(ctx context.Context, sender string, commands 
 		for _, i := range indexes {
 			retries = append(retries, commands[i])
 		}
-		moved, err := v.run(ctx, to.host, 0, to.prepare(retries))
+		moved, err := v.run(ctx, to.host, db, to.prepare(retries))
 		if err != nil {
 			return err
 		}
 		moved = to.strip(moved)
-		if err := v.followRedirectsN(ctx, to.host, retries, moved, limit-1); err != nil {
+		if err := v.followRedirectsN(ctx, to.host, db, retries, moved, limit-1); err != nil {
 			return err
 		}
 		for n, i := range indexes {

@@ -61,6 +61,8 @@ interface Session {
 	fixed: boolean;
 	/** The name of the server's Raft group. */
 	raft?: string;
+	/** The name of the durable cluster of which that group is a shard. */
+	durableCluster?: string;
 	/** The name under which Sentinels monitor the server, and their addresses. */
 	master?: string;
 	sentinels?: string[];

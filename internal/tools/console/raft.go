@@ -37,6 +37,7 @@ func (m *raftMembers) load() []string {
 // raftGroup is a session's view of the Raft group to which the configured server belongs.
 type raftGroup struct {
 	name    string
+	cluster string  // raft-cluster; "" outside a durable cluster, or if the user may not run INFO
 	query   command // RAFT STATUS, or INFO raft if the user may not run that
 	members *raftMembers
 
@@ -101,10 +102,16 @@ func (v *session) detectGroup(c *remote.Conn, members *raftMembers) error {
 	if err != nil {
 		return err
 	}
-	if status := parseRaftStatus(replies[0]); status.group != "" {
-		v.group = &raftGroup{name: status.group, query: query, members: members}
-		v.group.learn(status)
+	status := parseRaftStatus(replies[0])
+	if status.group == "" {
+		return nil
 	}
+	if replies, err = pipeline(c, []command{{"INFO", "raft"}}); err != nil {
+		return err
+	}
+	cluster := remote.ParseInfo(replies[0].Str)["raft_cluster"]
+	v.group = &raftGroup{name: status.group, cluster: cluster, query: query, members: members}
+	v.group.learn(status)
 	return nil
 }
 
@@ -295,8 +302,9 @@ func probeRaftChanges(c *remote.Conn, names []string, permitted []bool) error {
 
 // followLeader moves the command line to the current leader of a Raft group, and reports whether it has left another
 // node. Without a leader, it stays where it is, so that commands such as RAFT RECOVER reach the node in the prompt.
+// In a durable cluster, it only chooses the first node, because redirections then lead from shard to shard.
 func (l *commandLine) followLeader(ctx context.Context) (hasMoved bool) {
-	if l.session.group == nil || l.inMulti {
+	if g := l.session.group; g == nil || l.inMulti || (g.cluster != "" && l.host != "") {
 		return false
 	}
 	node, noLeader := l.session.route(ctx, "")

@@ -141,7 +141,9 @@ function serverSelector() {
 	);
 	// The views show a Raft group's current leader, so the configured node's address would be a misleading title.
 	const isUnnamedGroup = app.session?.raft && thisServer.name === app.session.server;
-	const title = isUnnamedGroup ? `Raft group ${app.session.raft}` : thisServer.name;
+	const { raft, durableCluster } = app.session ?? {};
+	const groupTitle = durableCluster ? `Durable cluster ${durableCluster}` : `Raft group ${raft}`;
+	const title = isUnnamedGroup ? groupTitle : thisServer.name;
 	const el = h(
 		'div.server',
 		servers.length > 1 ? choice : h('strong', title),
@@ -293,12 +295,10 @@ function route() {
 	document.title = `${view.title} – ${document.querySelector('.server :is(strong, :checked)').textContent}`;
 	const el = h('div.view.' + view.name, h('h1', view.title));
 	if (view.perNode && app.session.raft) {
-		el.append(
-			h(
-				'p.tools.muted',
-				'This view shows the current leader. Users and group settings apply to all nodes, the rest only to this one.',
-			),
-		);
+		const scope = app.session.durableCluster
+			? ` of shard ${app.session.raft}. Users apply to all shards, group settings to this shard, the rest to one node.`
+			: '. Users and group settings apply to all nodes, the rest only to this one.';
+		el.append(h('p.tools.muted', 'This view shows the current leader' + scope));
 	}
 	main.replaceChildren(el);
 	view.mount(el, current.context);

@@ -158,7 +158,8 @@ export class Context {
 		return known.length > 0 ? known.reduce((sum, n) => sum + n, 0) : null;
 	}
 
-	// masters returns the addresses of a cluster's masters, or [undefined] for the configured server alone.
+	// masters returns the addresses of a cluster's masters, or [undefined] for the configured server alone. In a durable
+	// cluster, undefined stands for the configured shard, so that it causes an error if it has no leader.
 	async masters() {
 		const [nodes] = await this.runAll([['CLUSTER', 'NODES']]);
 		if (typeof nodes !== 'string') {
@@ -168,7 +169,13 @@ export class Context {
 			.split('\n')
 			.map((line) => line.split(' '))
 			.filter((node) => node.length > 8);
-		const found = all.filter((node) => node[2].includes('master')).map((node) => node[1].split('@')[0]);
+		const masters = all.filter((node) => node[2].includes('master'));
+		const hostOf = (node) => node[1].split('@')[0];
+		if (this.app.session.durableCluster) {
+			const [id, , , masterID] = nodes.match(/^.* myself,.*$/m)[0].split(' ');
+			return [undefined, ...masters.filter((node) => node[0] !== id && node[0] !== masterID).map(hostOf)];
+		}
+		const found = masters.map(hostOf);
 		return found.length > 1 && found.every((host) => !host.startsWith(':')) ? found : [undefined];
 	}
 }

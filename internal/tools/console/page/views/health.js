@@ -25,6 +25,7 @@ const rules = [
 	},
 	{
 		bad: true,
+		link: true,
 		find: (info) =>
 			info.raft_has_quorum === 0 && [
 				'The Raft group has no leader, so it serves neither reads nor writes.',
@@ -33,6 +34,7 @@ const rules = [
 	},
 	{
 		bad: true,
+		link: true,
 		find: (info) =>
 			info.raft_has_quorum === 1 &&
 			info.raft_is_leader === 0 && [
@@ -49,6 +51,7 @@ const rules = [
 			],
 	},
 	{
+		link: true,
 		find: (info) =>
 			info.raft_has_quorum === 1 &&
 			info.raft_voters_reachable < info.raft_voters && [

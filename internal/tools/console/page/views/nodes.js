@@ -4,8 +4,8 @@ import { pairs, ReplyError } from '../api.js';
 import { checkedWrite } from '../checked-write.js';
 import { count, h } from '../ui.js';
 import { health } from './health.js';
-import { Group } from './topology/group.js';
 import { RaftGroup } from './topology/raft-group.js';
+import { newGroup } from './topology/shards.js';
 
 const discoveryInterval = 10_000; // milliseconds between node discoveries
 
@@ -16,7 +16,7 @@ export class Nodes {
 	/** @param {Context} ctx */
 	constructor(ctx, changed) {
 		this.ctx = ctx;
-		this.group = ctx.may('RAFT STATUS') ? new RaftGroup(ctx) : new Group(ctx);
+		this.group = ctx.may('RAFT STATUS') && !ctx.app.session.durableCluster ? new RaftGroup(ctx) : newGroup(ctx);
 		this.refreshedAt = -Infinity;
 		this.discovers = ctx.may('INFO'); // if false, the only node is the configured server, or a group's leader
 		this.all = [{ name: ctx.app.session.server, host: '' }];

@@ -4,8 +4,8 @@ import { chart } from '../chart.js';
 import { hasSaved, numbered, parseInfo, productVersion, replicaLag, sinceSave } from '../info.js';
 import { bytes, count, duration, h, plural, abbreviate, table } from '../ui.js';
 import { findings, health } from './health.js';
-import { Group } from './topology/group.js';
 import { problems } from './topology/problems.js';
+import { newGroup } from './topology/shards.js';
 
 const period = 2000; // milliseconds between samples
 const maxAge = 600_000; // milliseconds for which a sample is kept
@@ -88,7 +88,10 @@ const charts = [
 const followerLag = {
 	title: 'Follower lag',
 	format: count,
-	value: ({ infos }) => (infos.get('').raft_is_leader ? infos.get('').raft_max_follower_lag : null),
+	value({ infos }) {
+		const lags = [...infos.values()].flatMap((info) => (info.raft_is_leader ? [info.raft_max_follower_lag] : []));
+		return lags.length > 0 ? Math.max(...lags) : null;
+	},
 	options: () => ({ text: 'log entries' }),
 };
 
@@ -110,7 +113,9 @@ function facts(infos) {
 		standalone: replicas ? 'replica' : 'standalone',
 		cluster: `cluster: ${plural(infos.length - replicas, 'master')}, ${plural(replicas, 'replica')}`,
 	};
-	const raftMode = `Raft group ${info.raft_group}, ${info.raft_leader ? 'led by ' + info.raft_leader : 'no leader'}`;
+	const raftMode = info.raft_cluster
+		? `durable cluster ${info.raft_cluster}: ${plural(info.raft_shards, 'shard')}`
+		: `Raft group ${info.raft_group}, ${info.raft_leader ? 'led by ' + info.raft_leader : 'no leader'}`;
 	return [
 		['Version', distinct(productVersion)],
 		['Mode', info.raft_group ? raftMode : (modes[modeOf(info)] ?? modeOf(info))],
@@ -194,7 +199,7 @@ function allFindings(group, { infos }, before) {
 		...rest,
 		text: `${names.join(', ')}: ${text}`,
 	}));
-	return [...problems(group).filter(({ bad }) => bad), ...own];
+	return [...problems(group).filter(({ bad }) => bad || group.isDurable), ...own];
 }
 
 // unreachable returns the finding for a failed sample.
@@ -275,7 +280,7 @@ export default {
 	needs: ['INFO'],
 
 	mount(el, ctx) {
-		const group = new Group(ctx);
+		const group = newGroup(ctx);
 		const state = health();
 		const shown = ctx.app.session.raft ? charts.with(-1, followerLag) : charts;
 		const cards = shown.map((c) => ({ ...c, card: chart(c.title, c.format) }));

@@ -1,24 +1,27 @@
-// The topology view: a master with its replicas and Sentinels, a Raft group, or a cluster. Every change shows a plan
-// first.
+// The topology view: a master with its replicas and Sentinels, a Raft group, or a cluster, which may be durable. Every
+// change shows a plan first.
 
 import { bytes, count, duration, h, table } from '../ui.js';
 import { health } from './health.js';
 import {
 	addNode,
+	addShard,
 	canFailOver,
 	failOver as failOverCluster,
 	fix,
 	Manager,
+	removableLeaders,
 	removeNode,
+	removeShard,
 	reshard,
 } from './topology/cluster.js';
 import { describe, diagramCard, linkText } from './topology/diagram.js';
-import { Group } from './topology/group.js';
 import { Migrations, statusCommands } from './topology/migrations.js';
 import { problems } from './topology/problems.js';
 import { mountRaft, raftCommands } from './topology/raft.js';
 import { candidates, failOver, changeMaster } from './topology/replication.js';
 import { Sentinels } from './topology/sentinel.js';
+import { newGroup, shardColumns } from './topology/shards.js';
 import { OperationCard } from './topology/operation.js';
 
 const period = 2000; // milliseconds between refreshes
@@ -33,11 +36,11 @@ export default {
 	uses: ['FAILOVER', 'REPLICAOF', 'CLUSTER FAILOVER', 'CLUSTER FORGET', ...statusCommands, ...raftCommands],
 
 	mount(el, ctx) {
-		if (ctx.app.session.raft) {
+		if (ctx.app.session.raft && !ctx.app.session.durableCluster) {
 			mountRaft(el, ctx);
 			return;
 		}
-		const group = new Group(ctx);
+		const group = newGroup(ctx);
 		const operation = new OperationCard();
 		const manager = new Manager(ctx, operation, group);
 		const migrations = new Migrations(ctx, group);
@@ -45,7 +48,8 @@ export default {
 		const healthList = health();
 		const toolbar = new Toolbar(ctx, group, operation, manager, sentinels);
 		const diagram = diagramCard(group);
-		const list = h('section.card', h('h2', 'Servers'));
+		const label = group.isDurable ? 'Shards' : 'Servers';
+		const list = h('section.card', h('h2', label));
 		let servers = null;
 		el.append(toolbar.el, operation.el, migrations.el, healthList.el, diagram.el, list, sentinels.el);
 
@@ -53,10 +57,10 @@ export default {
 			healthList.show([...sentinels.problems(), ...problems(group, manager.busy)]);
 			diagram.show();
 			if (!servers) {
-				servers = table(columns(group.isCluster), { label: 'Servers' });
+				servers = table(group.isDurable ? shardColumns : columns(group.isCluster), { label });
 				list.append(servers.el);
 			}
-			servers.show(group.servers);
+			servers.show(group.shards ?? group.servers);
 			migrations.show();
 			toolbar.show();
 			operation.afterRefresh();
@@ -120,6 +124,19 @@ const columns = (isCluster) => [
 	},
 ];
 
+// shardOperations returns the operations of a durable cluster. Its groups fail over and settle their slots unaided.
+const shardOperations = (manager, group) => [
+	['Rebalance', () => manager.begin({ action: 'rebalance' }), manager.may('rebalance')],
+	['Move slots', () => reshard(manager, group), manager.may('reshard')],
+	['Add a shard', () => addShard(manager), manager.may('add-node')],
+	[
+		'Remove a shard',
+		() => removeShard(manager, group),
+		manager.may('del-node'),
+		() => removableLeaders(manager, group).length > 0,
+	],
+];
+
 // Toolbar has a button for each operation that the user may run, disabled while the operation is not possible.
 class Toolbar {
 	/** @param {Context} ctx */
@@ -129,6 +146,9 @@ class Toolbar {
 		this.begin = async () => {
 			if (group.isCluster) {
 				await ctx.try(() => manager.loadActions());
+				if (group.isDurable) {
+					return shardOperations(manager, group);
+				}
 				return [
 					[
 						'Fail over',

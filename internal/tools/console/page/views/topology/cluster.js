@@ -13,6 +13,9 @@ const titles = {
 	'del-node': 'Remove a node',
 };
 
+// titleOf returns the name of an action. In a durable cluster, whole shards are added and removed.
+const titleOf = (action, { isDurable }) => titles[action].replace('node', isDurable ? 'shard' : 'node');
+
 // Manager starts cluster jobs and displays the current job, even if another user started it.
 export class Manager {
 	/** @param {Context} ctx */
@@ -70,7 +73,7 @@ export class Manager {
 		this.shown = true;
 		this.operation.show({
 			stage: JSON.stringify([run.action, run.phase, run.stopping, run.plan]),
-			title: titles[run.action],
+			title: titleOf(run.action, this.group),
 			...this[run.phase](run, totals(run.changes ?? [])),
 			messages: run.phase === 'planning' || run.phase === 'review' ? [] : run.told.map(cleanMessage),
 			buttons: () => (this.may(run.action) ? this.buttons(run) : []),
@@ -112,12 +115,11 @@ export class Manager {
 			? `${count(run.slots)} of ${plural(slots, 'slot')} and ${count(run.keys)} of ${plural(keys, 'key')} have moved.`
 			: `${count(run.slots)} of ${plural(slots, 'slot')} have a new owner.`;
 		const left = run.leftMs > 0 ? ` About ${timeLeft(run.leftMs)} left.` : '';
+		const stopping = this.group.isDurable
+			? 'Stopping the current migration.'
+			: 'Stopping after the current slot. “Force stop” leaves that slot open until you run “Fix”.';
 		return {
-			text: run.stopping
-				? 'Stopping after the current slot. “Force stop” leaves that slot open until you run “Fix”.'
-				: slots
-					? text + left
-					: 'In progress.',
+			text: run.stopping ? stopping : slots ? text + left : 'In progress.',
 			progress: slots ? run.slots / slots : null,
 		};
 	}
@@ -201,7 +203,7 @@ function plan(changes) {
 }
 
 const masters = (group) => group.servers.filter(({ isMaster, info }) => isMaster && info);
-const withSlots = (server) => `${server.name} · ${plural(server.slotCount, 'slot')}`;
+const withSlots = (server) => `${server.shard ?? server.name} · ${plural(server.slotCount, 'slot')}`;
 
 export async function reshard(manager, group) {
 	const all = masters(group);
@@ -244,6 +246,44 @@ export async function addNode(manager, group) {
 		manager.begin({ action: 'add-node', ...chosen });
 	}
 }
+
+export async function addShard(manager) {
+	const { durableCluster } = manager.ctx.app.session;
+	const chosen = await dialog(
+		'Add a shard',
+		[
+			h('p', `The Raft group must be empty and running with raft-cluster ${durableCluster}.`),
+			field('Any of its nodes', { name: 'node', placeholder: 'host:port', required: true, pattern: '.+:\\d+' }),
+		],
+		{ action: 'Review plan' },
+	);
+	if (chosen) {
+		manager.begin({ action: 'add-node', ...chosen });
+	}
+}
+
+// removableLeaders leaves out the configured shard, through which the console reaches the cluster.
+export const removableLeaders = (manager, group) =>
+	masters(group).filter(({ shard }) => shard !== manager.ctx.app.session.raft);
+
+export async function removeShard(manager, group) {
+	const leaders = removableLeaders(manager, group);
+	const chosen = await dialog(
+		'Remove a shard',
+		[
+			serverSelect('Shard', 'node', leaders, withSlots),
+			h('p', 'If the shard has slots, they move to the others first. Afterwards, remove the shard again.'),
+		],
+		{ action: 'Review plan' },
+	);
+	if (chosen) {
+		manager.begin(removal(leaders.find(({ host }) => host === chosen.node)));
+	}
+}
+
+// removal returns the request for the next step in removing a master or a shard.
+const removal = ({ id, slotCount }) =>
+	slotCount ? { action: 'rebalance', weights: [id + '=0'] } : { action: 'del-node', node: id };
 
 // fix repairs open and uncovered slots. Reassigning the slots of an unreachable master needs a confirmation.
 export async function fix(manager, group) {
@@ -314,11 +354,7 @@ export async function removeNode(manager, group) {
 		return;
 	}
 	if (server.info) {
-		manager.begin(
-			server.slotCount
-				? { action: 'rebalance', weights: [server.id + '=0'] }
-				: { action: 'del-node', node: server.id },
-		);
+		manager.begin(removal(server));
 		return;
 	}
 	const others = group.servers.filter(({ info }) => info).map(({ host }) => host);

@@ -1,6 +1,7 @@
 // The topology diagram: each master or Raft leader with its replicas to the right, or below it on narrow screens.
 
 import { bytes, h, plural, svg } from '../../ui.js';
+import { describeNode } from './shards.js';
 
 const box = { width: 232, height: 58 };
 const gap = { x: 56, y: 14 };
@@ -24,6 +25,9 @@ export function state(server) {
 export function describe(server) {
 	if (server.member) {
 		return `${server.role} · ${server.condition}`;
+	}
+	if (server.shard) {
+		return describeNode(server);
 	}
 	if (!server.info) {
 		return 'not responding';

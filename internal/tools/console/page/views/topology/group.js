@@ -62,6 +62,8 @@ export class Group {
 		this.hosts = new Set(['']);
 		this.servers = [];
 		this.isCluster = false;
+		this.isDurable = false; // see shards.js
+		this.shards = null; // likewise
 		this.ranks = new Map(); // by master; keeps positions and colors stable while slots move
 	}
 

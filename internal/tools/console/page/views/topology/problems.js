@@ -5,6 +5,9 @@ import { bytes, duration, plural } from '../../ui.js';
 // problems returns [{bad, text, advice}], with problems that lose data or reject clients first. If changing is set, a
 // cluster job is running and open slots are expected.
 export function problems(group, changing = false) {
+	if (group.isDurable) {
+		return group.problems();
+	}
 	const found = [
 		...group.servers.flatMap((server) => serverProblems(group, server)),
 		...(group.isCluster ? slotProblems(group, changing) : []),
