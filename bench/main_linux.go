@@ -44,7 +44,8 @@ var pageSections = []section{
 // allSections adds the sections that take too long, or have nothing to compare with in Redis 8.8 and Valkey 9.1 as
 // they are installed.
 var allSections = append(slices.Clone(pageSections), section{"scale", measureScale},
-	section{"search", measureSearch}, section{"resident", measureResident}, section{"sync", measureSync})
+	section{"search", measureSearch}, section{"resident", measureResident}, section{"sync", measureSync},
+	section{"shards", measureShards})
 
 // bench holds what all sections need.
 type bench struct {
