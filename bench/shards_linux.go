@@ -216,8 +216,8 @@ func slowestWrite(n *grouptest.Node, key string, done <-chan struct{}) (slowest 
 
 func (c *durableCluster) measureIdleLeader() (*table, error) {
 	duration := max(size(c.bench, 10*time.Second), durableElectionTimeout)
-	t := &table{caption: fmt.Sprintf("An idle leader over %v, with `raft-election-timeout %d`. The traffic is all that "+
-		"the process writes, and includes that to its two followers.", duration, durableElectionTimeout.Milliseconds())}
+	t := &table{caption: fmt.Sprintf("An idle leader over %v, with `raft-election-timeout %d`. The traffic is all "+
+		"that the process writes, including that to its followers.", duration, durableElectionTimeout.Milliseconds())}
 	var cpu, traffic []float64
 	for _, shards := range []int{2, 4, 8, 16} {
 		_, leader, err := c.grow(shards)
