@@ -76,11 +76,12 @@ func TestDashboardPanels(t *testing.T) {
 
 // rowJobs has the jobs for which a row of the dashboard must show data. The other rows must for all jobs.
 var rowJobs = map[string][]string{
-	"Replication": {sentinelJob, clusterJob},
-	"Sentinel":    {sentinelJob},
-	"Raft group":  {groupJob},
-	"Cluster":     {clusterJob},
-	"Backup":      {standaloneJob},
+	"Replication":     {sentinelJob, clusterJob},
+	"Sentinel":        {sentinelJob},
+	"Raft group":      {groupJob, shardsJob},
+	"Cluster":         {clusterJob},
+	"Durable cluster": {shardsJob},
+	"Backup":          {standaloneJob},
 }
 
 // choices returns the values that Grafana would offer for a variable, and its value for "All".

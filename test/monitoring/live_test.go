@@ -22,9 +22,10 @@ const (
 	sentinelJob   = "prod/shop"
 	groupJob      = "orders"
 	clusterJob    = "feeds"
+	shardsJob     = "users"
 )
 
-var jobs = []string{standaloneJob, clusterJob, groupJob, sentinelJob} // sorted
+var jobs = []string{standaloneJob, clusterJob, groupJob, sentinelJob, shardsJob} // sorted
 
 // A target is a process that Prometheus scrapes.
 type target struct {
@@ -40,6 +41,7 @@ type site struct {
 	standalone *oracle.Client
 	cluster    *oracle.Client // of one node
 	group      *grouptest.Group
+	shards     *grouptest.Cluster
 	repository string // a symbolic link, so that the test can make the repository fail
 }
 
@@ -103,10 +105,30 @@ func (s *site) startCluster() {
 
 func (s *site) startGroup() {
 	s.group = grouptest.Start(s.t, grouptest.Options{ClientPorts: true, ElectionTimeout: 2 * time.Second})
-	for i, n := range s.group.Nodes {
+	s.addNodes(groupJob, "voter", s.group)
+}
+
+func (s *site) startDurableCluster() {
+	s.shards = grouptest.NewCluster(grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout})
+	var groups []*grouptest.Group
+	for _, prefix := range []string{"a", "b"} {
+		g := s.shards.NewGroup(s.t)
+		for _, n := range g.Nodes {
+			port := freePort(s.t)
+			n.Args, n.MetricsAddr = []string{"--metrics-port", port}, "127.0.0.1:"+port
+		}
+		s.addNodes(shardsJob, prefix, g)
+		groups = append(groups, g)
+	}
+	s.shards.Assemble(s.t, groups...)
+}
+
+// addNodes makes targets of the nodes of a group. Their names are the prefix and a number.
+func (s *site) addNodes(job, prefix string, g *grouptest.Group) {
+	for i, n := range g.Nodes {
 		kill := func() { n.Kill(s.t) }
-		name := "voter" + strconv.Itoa(i+1)
-		s.targets = append(s.targets, &target{job: groupJob, name: name, metrics: n.MetricsAddr, kill: kill})
+		name := prefix + strconv.Itoa(i+1)
+		s.targets = append(s.targets, &target{job: job, name: name, metrics: n.MetricsAddr, kill: kill})
 	}
 }
 
@@ -114,6 +136,7 @@ func (s *site) startGroup() {
 func (s *site) sendCommands() {
 	s.standalone.Must(s.t, "SET", "k", "v")
 	s.group.Must(s.t, "SET", "k", "v")
+	s.shards.Must(s.t, "k", "SET", "k", "v")
 	s.cluster.Must(s.t, "PING")
 }
 
@@ -145,6 +168,7 @@ func TestPrometheus(t *testing.T) {
 	s.startSentinel()
 	s.startGroup()
 	s.startCluster()
+	s.startDurableCluster()
 	p.discover(s.targets)
 	p.awaitTargets(len(s.targets))
 	checkDashboard(p, s)
@@ -169,15 +193,17 @@ func TestPrometheus(t *testing.T) {
 		"AllServersDown " + standaloneJob, "BackupMissing " + standaloneJob, "AllServersDown " + sentinelJob,
 	}
 	p.awaitAlerts("deployments that no longer serve", slices.Concat(
-		s.kill("server", "backup", "master", "replica2", "voter2", "shard1"), gone, []string{
+		s.kill("server", "backup", "master", "replica2", "voter2", "shard1", "a1", "a2"), gone, []string{
 			"SentinelMasterDown " + sentinelJob, "SentinelCannotFailOver " + sentinelJob,
 			"SentinelNodeUnreachable " + sentinelJob, "RaftNoLeader " + groupJob,
 			"RaftNodeNotReady " + groupJob + " voter3", "ClusterDown " + clusterJob,
-			"ClusterNodeUnreachable " + clusterJob,
+			"ClusterNodeUnreachable " + clusterJob, "ShardDown " + shardsJob, "RaftNoLeader " + shardsJob,
+			"RaftNodeNotReady " + shardsJob + " a3",
 		})...)
 
+	s.kill("a3", "b1", "b2", "b3")
 	all := slices.Concat(s.kill("sentinel1", "sentinel2", "sentinel3", "voter3", "shard2", "shard3"), gone,
-		[]string{"AllServersDown " + groupJob, "AllServersDown " + clusterJob})
+		[]string{"AllServersDown " + groupJob, "AllServersDown " + clusterJob, "AllServersDown " + shardsJob})
 	p.awaitAlerts("all nodes dead", all...)
 
 	p.discover(nil)

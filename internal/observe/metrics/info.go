@@ -10,11 +10,15 @@ import (
 // the number is needed to export zero counts for them.
 func (s *Set) Info(text string, databases int) {
 	r := infoParser{Set: s, fields: map[string]string{}}
+	var names []string
 	for line := range strings.SplitSeq(text, "\r\n") {
 		if name, value, ok := strings.Cut(line, ":"); ok {
 			r.fields[name] = value
-			r.addField(name, value)
+			names = append(names, name)
 		}
+	}
+	for _, name := range names {
+		r.addField(name, r.fields[name])
 	}
 	for n := range databases {
 		if db := "db" + strconv.Itoa(n); r.fields[db] == "" {
@@ -28,7 +32,7 @@ func (s *Set) Info(text string, databases int) {
 // infoParser converts the fields of an INFO text to metrics.
 type infoParser struct {
 	*Set
-	fields map[string]string // the fields parsed so far
+	fields map[string]string
 }
 
 // addField adds the metrics of one INFO field. Non-numeric fields are skipped here; addInstanceInfo exports some of
@@ -52,6 +56,9 @@ func (r *infoParser) addField(name, value string) {
 	var labels []string
 	if m.hasMasterLabels {
 		labels = []string{"master_host", r.fields["master_host"], "master_port", r.fields["master_port"]}
+	}
+	if strings.HasPrefix(name, "raft_") && r.fields["raft_cluster"] != "" { // the groups share one Prometheus job
+		labels = []string{"shard", r.fields["raft_group"]}
 	}
 	r.Add(m.metric, m.kind, value, labels...)
 }
@@ -168,7 +175,11 @@ func (r *infoParser) addInstanceInfo() {
 		r.Add("vermilion_replica_promotion_obstacle", Gauge, "1", "obstacle", obstacle)
 	}
 	if r.fields["raft_group"] != "" {
-		r.Add("vermilion_raft_info", Gauge, "1", texts("raft_group", "raft_node_id", "raft_role", "raft_leader")...)
+		labels := texts("raft_group", "raft_node_id", "raft_role", "raft_leader")
+		if r.fields["raft_cluster"] != "" {
+			labels = append(labels, texts("raft_cluster", "raft_cluster_id", "raft_shard_state")...)
+		}
+		r.Add("vermilion_raft_info", Gauge, "1", labels...)
 	}
 }
 

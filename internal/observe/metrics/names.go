@@ -74,6 +74,7 @@ decompression_cpu_milliseconds decompression_cpu_time_ms_total
 const raftCounters = `
 raft_dataset_defects raft_dataset_defects_total
 raft_dataset_repairs raft_dataset_repairs_total
+raft_dropped_messages raft_dropped_messages_total
 raft_failed_logins raft_failed_logins_total
 raft_leader_changes raft_leader_changes_total
 raft_verify_mismatches raft_verify_mismatches_total
@@ -103,6 +104,13 @@ raft_last_verified_time
 raft_last_slow_commit_time
 raft_last_slow_commit_ms
 raft_stripe_max_size
+raft_shard_fenced
+raft_shards
+raft_shards_down
+raft_shard_differences
+raft_slots
+raft_slots_offered
+raft_slots_missed
 `
 
 const masterLinkGauges = `

@@ -24,7 +24,7 @@ func TestMetrics(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := grouptest.New(t, grouptest.Options{})
+	g := grouptest.NewCluster(grouptest.Options{}).NewGroup(t) // a shard has more fields than a single group
 	g.Nodes[0].Args = []string{"--metrics-port", fmt.Sprint(port)}
 	startAll(t, g)
 	reply, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/metrics", port))

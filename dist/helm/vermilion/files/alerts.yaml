@@ -1,7 +1,7 @@
 # Prometheus alert rules for Vermilion and redis-backup. docs/alerts.md has the instructions and the runbooks.
 #
 # The jobs may have any names, but each deployment needs a job of its own. A deployment is a server with its replicas
-# and Sentinels, a Raft group, or a cluster.
+# and Sentinels, a Raft group, a cluster, or a durable cluster with all its groups.
 #
 # Every selector begins with job!="", which matches all jobs. The Helm chart replaces it to select one release.
 groups:
@@ -140,7 +140,7 @@ groups:
       - alert: VermilionReplicaDisconnected
         expr: |
           max without (master_host, master_port) (redis_master_link_up{job!=""}) == 0
-          unless vermilion_raft_ready{job!=""}
+          unless ignoring (shard) vermilion_raft_ready{job!=""}
         for: 5m
         labels: {severity: warning}
         annotations:
@@ -222,26 +222,31 @@ groups:
           summary: "A node of the cluster {{ $labels.job }} is unreachable."
           runbook_url: docs/alerts.md#vermilionclusternodeunreachable
 
+  # In a durable cluster, the label shard tells the groups apart.
   - name: vermilion-raft
     rules:
       - alert: VermilionRaftNoLeader
-        expr: max by (namespace, job) (vermilion_raft_is_leader{job!=""} * vermilion_raft_ready{job!=""}) == 0
+        expr: max by (namespace, job, shard) (vermilion_raft_is_leader{job!=""} * vermilion_raft_ready{job!=""}) == 0
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "The Raft group {{ $labels.job }} has no leader that accepts writes."
+          summary: >-
+            The Raft group {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }}
+            has no leader that accepts writes.
           runbook_url: docs/alerts.md#vermilionraftnoleader
 
       - alert: VermilionRaftVoterMissing
         expr: |
-          group by (namespace, job) (
+          group by (namespace, job, shard) (
             vermilion_raft_voters_reachable{job!=""} < vermilion_raft_nodes{job!=""}
             and vermilion_raft_is_leader{job!=""} == 1
           )
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "The Raft group {{ $labels.job }} tolerates fewer failures than it should."
+          summary: >-
+            The Raft group {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }}
+            tolerates fewer failures than it should.
           runbook_url: docs/alerts.md#vermilionraftvotermissing
 
       - alert: VermilionRaftNodeNotReady
@@ -260,7 +265,9 @@ groups:
           runbook_url: docs/alerts.md#vermilionraftlognotwritable
 
       - alert: VermilionRaftLogGrows
-        expr: vermilion_raft_log_bytes{job!=""} > 2 * redis_memory_used_bytes{job!=""} + 1e9
+        expr: |
+          vermilion_raft_log_bytes{job!=""} > ignoring (shard) group_left ()
+          2 * redis_memory_used_bytes{job!=""} + 1e9
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -284,19 +291,78 @@ groups:
           runbook_url: docs/alerts.md#vermilionraftnodediverged
 
       - alert: VermilionRaftFrequentElections
-        expr: max by (namespace, job) (increase(vermilion_raft_leader_changes_total{job!=""}[1h])) > 5
+        expr: max by (namespace, job, shard) (increase(vermilion_raft_leader_changes_total{job!=""}[1h])) > 5
         labels: {severity: warning}
         annotations:
-          summary: "The Raft group {{ $labels.job }} has changed its leader more than five times in an hour."
+          summary: >-
+            The Raft group {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }}
+            has changed its leader more than five times in an hour.
           runbook_url: docs/alerts.md#vermilionraftfrequentelections
 
       - alert: VermilionRaftFollowerLags
-        expr: max by (namespace, job) (vermilion_raft_max_follower_lag{job!=""}) > 10000
+        expr: max by (namespace, job, shard) (vermilion_raft_max_follower_lag{job!=""}) > 10000
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "A follower in the Raft group {{ $labels.job }} is far behind the leader."
+          summary: >-
+            A follower in the Raft group {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }}
+            is far behind the leader.
           runbook_url: docs/alerts.md#vermilionraftfollowerlags
+
+  # Only leaders count, because a follower that is cut off keeps its last view of the cluster.
+  - name: vermilion-durable-cluster
+    rules:
+      - alert: VermilionShardDown
+        expr: |
+          group by (namespace, job) (vermilion_raft_shards_down{job!=""} > 0 and vermilion_raft_is_leader{job!=""} == 1)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A shard of the cluster {{ $labels.job }} is down, or cut off from another."
+          runbook_url: docs/alerts.md#vermilionsharddown
+
+      - alert: VermilionShardFenced
+        expr: |
+          group by (namespace, job, shard) (
+            vermilion_raft_shard_fenced{job!=""} > 0 and vermilion_raft_is_leader{job!=""} == 1
+          )
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "The shard {{ $labels.shard }} of {{ $labels.job }} waits for the other shards, and serves no slots."
+          runbook_url: docs/alerts.md#vermilionshardfenced
+
+      - alert: VermilionSlotsOffered
+        expr: |
+          group by (namespace, job, shard) (
+            vermilion_raft_slots_offered{job!=""} > 0 and vermilion_raft_is_leader{job!=""} == 1
+          )
+        for: 2m
+        labels: {severity: critical}
+        annotations:
+          summary: "The shard {{ $labels.shard }} of {{ $labels.job }} cannot finish handing over some slots."
+          runbook_url: docs/alerts.md#vermilionslotsoffered
+
+      - alert: VermilionSlotsMissed
+        expr: |
+          group by (namespace, job, shard) (
+            vermilion_raft_slots_missed{job!=""} > 0 and vermilion_raft_is_leader{job!=""} == 1
+          )
+        labels: {severity: critical}
+        annotations:
+          summary: "The shard {{ $labels.shard }} of {{ $labels.job }} may have lost keys in a recovery."
+          runbook_url: docs/alerts.md#vermilionslotsmissed
+
+      - alert: VermilionShardsDiffer
+        expr: |
+          group by (namespace, job) (
+            vermilion_raft_shard_differences{job!=""} > 0 and vermilion_raft_is_leader{job!=""} == 1
+          )
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "The shards of {{ $labels.job }} differ in their users, settings or functions."
+          runbook_url: docs/alerts.md#vermilionshardsdiffer
 
   - name: vermilion-backup
     rules:
