@@ -53,6 +53,10 @@ func TestResharding(t *testing.T) {
 	manage("rebalance", seed, "--cluster-weight", id+"=0")
 	manage("del-node", seed, id)
 	for _, n := range third.Nodes {
+		// Whether a client still publishes here depends on when it has last loaded the slots.
+		if reply, err := n.Do("PUBLISH", "channel", "message"); !strings.HasPrefix(string(reply.Text), "MOVED ") {
+			t.Errorf("PUBLISH on the removed node %s: %s, %v; want a redirection", n, reply, err)
+		}
 		n.Stop(t)
 	}
 	awaitCycle(t, "the end of the removed nodes", clients)
