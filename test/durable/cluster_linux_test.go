@@ -169,7 +169,7 @@ func TestOfferWithoutAnswer(t *testing.T) {
 }
 
 // An offer to a shard that is down holds up neither the source's other migrations, nor redis-cli.
-func TestMoveBesideAnOffer(t *testing.T) {
+func TestMoveDuringAnOffer(t *testing.T) {
 	t.Parallel()
 	c := grouptest.StartCluster(t, 3, grouptest.Options{Relayed: true, ElectionTimeout: grouptest.SteadyTimeout})
 	m := &move{t: t, cluster: c, from: c.Shards[0], to: c.Shards[1]}
@@ -190,7 +190,7 @@ func TestMoveBesideAnOffer(t *testing.T) {
 	wantReply(t, m.source, "v", "GET", keyIn(3000, "k"))
 }
 
-// A key that has expired at the source does not return at a target whose clock is behind, whoever brings the offer.
+// A key that has expired at the source does not return at a target whose clock is behind, also with a third shard.
 func TestExpiredKeysStayExpired(t *testing.T) {
 	t.Parallel()
 	c := grouptest.NewCluster(steady)

@@ -145,7 +145,10 @@ func runMoves(t *testing.T, wanted int, rng *rand.Rand) {
 		if reached { // otherwise an election has come first
 			remaining = remaining[1:]
 			struck++
-		} else if missed++; missed > wanted+20 {
+		} else {
+			missed++
+		}
+		if missed > wanted+20 {
 			t.Fatalf("%d migrations have not reached their step; the last: %s", missed, remaining[0])
 		}
 		if moved {

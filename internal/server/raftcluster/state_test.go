@@ -48,7 +48,8 @@ func TestMayReveal(t *testing.T) {
 	if err := json.Unmarshal(data, restored); err != nil || !reflect.DeepEqual(restored.Table, offering) {
 		t.Errorf("the table of %s is restored as %+v, %v", data, restored.Table, err)
 	}
-	if restored.history = "recovered"; restored.mode() != fenced {
+	restored.history = "recovered"
+	if restored.mode() != fenced {
 		t.Errorf("a recovered shard is %s", restored.mode())
 	}
 }
