@@ -53,6 +53,23 @@ func (c *Cluster) NewGroup(t testing.TB) *Group {
 	return New(t, options)
 }
 
+// NewPlainGroup is like NewGroup for a group without raft-cluster. See Node.RestartInCluster.
+func (c *Cluster) NewPlainGroup(t testing.TB) *Group {
+	t.Helper()
+	g := c.NewGroup(t)
+	g.options.Args = c.options.Args
+	return g
+}
+
+// RestartInCluster restarts a node of a plain group with raft-cluster, and waits until the group is healthy.
+func (n *Node) RestartInCluster(t testing.TB) {
+	t.Helper()
+	n.Stop(t)
+	n.Args = append(n.Args, "--raft-cluster", ClusterName)
+	n.Start(t)
+	n.group.AwaitHealthy(t)
+}
+
 // Assemble is the rest of StartCluster, for groups from NewGroup.
 func (c *Cluster) Assemble(t testing.TB, groups ...*Group) {
 	t.Helper()

@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"vermilion/internal/cmdtable"
+	"vermilion/internal/layout"
 	"vermilion/internal/tools/backup/archive"
 	"vermilion/internal/tools/backup/repository"
 	"vermilion/internal/tools/backup/restore"
@@ -87,6 +88,12 @@ func stateFlags(f *pflag.FlagSet, o *restore.Options) {
 func selectionFlags(f *pflag.FlagSet, o *restore.Options) {
 	listFlag(f, &o.Match, "match",
 		"restore only keys that match the glob-style `PATTERN`, and no functions or search indexes; may be repeated")
+	onceFlag(f, "slots", "restore only keys in the hash slots `RANGES`, such as 0-100,200, and no functions or search "+
+		"indexes", func(text string) error {
+		slots, err := layout.ParseSlots(text)
+		o.Slots = &slots
+		return err
+	})
 	onceFlag(f, "db", "restore only the databases in `LIST`; 0,5:2 restores 0, and 5 as 2", func(text string) error {
 		var scope migrate.Scope
 		err := scope.ParseDBs(text)
@@ -96,7 +103,7 @@ func selectionFlags(f *pflag.FlagSet, o *restore.Options) {
 	f.BoolVar(&o.ShiftTTL, "shift-ttl", false, "give keys, hash fields and set members the time to live that they had "+
 		"at the restored time. By default they keep their deadlines, and those that have passed since then expire")
 	f.BoolVar(&o.Digest, "digest", false,
-		"print the DEBUG DIGEST of the restored state, before --match, --db and --shift-ttl apply")
+		"print the DEBUG DIGEST of the restored state, before --match, --slots, --db and --shift-ttl apply")
 	f.BoolVar(&o.AllowEmpty, "allow-empty", false, "succeed even if there are no keys to restore")
 	f.BoolVar(&o.AllowPartial, "allow-partial", false, "leave out the slots of a cluster that cannot be restored")
 }

@@ -11,6 +11,7 @@ import (
 	"vermilion/internal/base/crc"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/remote"
+	"vermilion/internal/tools/topology"
 )
 
 // client routes commands to a standalone server or to the masters of a cluster. It retries after transient errors, lost
@@ -33,6 +34,7 @@ type client struct {
 	capabilities                   // the features that all servers support
 	runIDs       map[string]string // the run_id of each server, by address; it changes when the server restarts
 	histories    map[string]string // see checkHistory
+	groups       map[string]string // the Raft group of each server that has been its leader, by address
 }
 
 // retryAfter is the delay between attempts.
@@ -74,7 +76,8 @@ func newClient(
 	endpoint *Endpoint, name string, retryTimeout time.Duration, logf func(string, ...any),
 ) (*client, error) {
 	c := &client{endpoint: endpoint, name: name, retryTimeout: retryTimeout, logf: logf,
-		conns: map[string]*remote.Conn{}, runIDs: map[string]string{}, histories: map[string]string{}}
+		conns: map[string]*remote.Conn{}, runIDs: map[string]string{}, histories: map[string]string{},
+		groups: map[string]string{}}
 	err := c.connect()
 	logged := false
 	for began := time.Now(); err != nil && time.Since(began) < retryTimeout; err = c.connect() {
@@ -223,6 +226,10 @@ func (c *client) checkHistory(host string, cn *remote.Conn, runID string) error 
 		return err
 	}
 	owner, history := host, runID
+	isDurable := raft["raft_cluster"] != ""
+	if isDurable && !c.isCluster() { // transactions and checkpoints would have to be divided by slots
+		return fmt.Errorf("%s: %w", host, topology.ErrDurableCluster)
+	}
 	if raft["raft_group"] != "" {
 		if !raft.ServesAsLeader() {
 			return fmt.Errorf("%s is not the leader of its Raft group", host)
@@ -234,8 +241,11 @@ func (c *client) checkHistory(host string, cn *remote.Conn, runID string) error 
 			return err
 		}
 		owner, history = raft["raft_group"], replication["master_replid"]
+		c.groups[host] = owner
 	}
-	if c.failOnRestart && c.histories[owner] != history {
+	previous, isKnown := c.histories[owner]
+	isNewShard := isDurable && !isKnown // it has received its slots with all their keys
+	if c.failOnRestart && previous != history && !isNewShard {
 		return fmt.Errorf("%w: %s", errRestarted, host)
 	}
 	c.histories[owner] = history
@@ -298,7 +308,7 @@ func (c *client) do(db int, reqs ...*request) error {
 		answered := errors.As(cause, &reply)
 		redirected := answered && reply.HasCode("MOVED", "ASK")
 		switch {
-		case errors.Is(cause, errRestarted) ||
+		case errors.Is(cause, errRestarted) || errors.Is(cause, topology.ErrDurableCluster) ||
 			(answered && !isTransient(reply) && !(reply.HasCode("READONLY") && c.endpoint.FailsOver())):
 			return cause
 		case time.Since(progress) > c.retryTimeout:
@@ -326,7 +336,13 @@ func (c *client) do(db int, reqs ...*request) error {
 // and reports whether that has changed.
 func (c *client) reroute(reqs []*request) (failedOver bool) {
 	old := c.host
-	if c.refreshTopology() != nil || c.isCluster() { // on failure, the old topology stays
+	if c.refreshTopology() != nil { // the old topology stays
+		return false
+	}
+	if c.isCluster() {
+		for _, req := range reqs {
+			req.host = c.successor(req.host)
+		}
 		return false
 	}
 	for _, req := range reqs {
@@ -337,6 +353,22 @@ func (c *client) reroute(reqs []*request) (failedOver bool) {
 	}
 	c.dropConn(old)
 	return true
+}
+
+// successor returns the leader of the Raft group that host has led, or host if no other is known.
+func (c *client) successor(host string) string {
+	if c.groups[host] == "" {
+		return host
+	}
+	for _, master := range c.masters() {
+		if c.groups[master] == "" {
+			_, _ = c.conn(master, 0) // learns its group; after a failure, the next attempt does
+		}
+		if c.groups[master] == c.groups[host] {
+			return master
+		}
+	}
+	return host
 }
 
 // isTransient reports whether a retry may succeed, either later or on another node.

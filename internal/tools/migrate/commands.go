@@ -120,7 +120,8 @@ func (c *client) scanMaster(host string, db int, pattern string, fn func(keys []
 		if v.IsError() {
 			return remote.ReplyError(v.Str)
 		}
-		current := c.runIDs[cmp.Or(req.host, c.host)]
+		host = cmp.Or(req.host, c.host) // a failover may have changed it
+		current := c.runIDs[host]
 		if cursor != "0" && current != process {
 			cursor = "0"
 			continue

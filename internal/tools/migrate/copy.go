@@ -22,6 +22,7 @@ type copier struct {
 	clients    []*client
 	state      stateKeys
 	scope      *Scope
+	shard      shard // the origin of a snapshot
 	report     *report
 	search     *searchCopier // nil if another copier copies the search definitions
 	limit      *limiter      // limits keys per second
@@ -104,7 +105,7 @@ func (c *copier) firstError() error {
 // written immediately.
 func (c *copier) add(r *rdb.Record, readValue func(rdb.Visitor) error) error {
 	db, ok := c.scope.db(int(r.DB))
-	if !ok || !c.scope.includes(r.Name) || !c.scope.includesKind(r.Type.Kind()) {
+	if !ok || !c.scope.includes(r.Name) || !c.scope.includesKind(r.Type.Kind()) || c.shard.isForeign(r.Name) {
 		return nil
 	}
 	c.limit.wait(1)

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"vermilion/internal/base/crc"
+	"vermilion/internal/layout"
 	"vermilion/internal/tools/remote"
 	"vermilion/internal/tools/topology"
 )
@@ -48,8 +49,10 @@ func (s *Endpoint) String() string {
 // shard is the part of the source that one master serves: all keys, or some slots of a cluster. A shard is identified
 // by its slots rather than by the master's address, so it stays valid after a failover.
 type shard struct {
-	endpoint *Endpoint
-	slots    string // slot ranges such as "0-5460 ..."; "" for all keys
+	endpoint  *Endpoint
+	slots     string          // slot ranges such as "0-5460 ..."; "" for all keys
+	set       *layout.SlotSet // the same slots; nil for all keys
+	isDurable bool            // it is a shard of a durable cluster
 }
 
 // shards returns the shards of the endpoint.
@@ -59,8 +62,14 @@ func (s *Endpoint) shards() ([]shard, error) {
 		return []shard{{endpoint: s}}, err
 	}
 	var all []shard
-	for _, slots := range slotsByHost(ranges) {
-		all = append(all, shard{s, slots})
+	for host, slots := range slotsByHost(ranges) {
+		var own []layout.Range
+		for _, r := range ranges {
+			if r.Host == host {
+				own = append(own, layout.Range{From: r.First, To: r.Last})
+			}
+		}
+		all = append(all, shard{s, slots, new(layout.SetOf(own)), s.IsGroup()})
 	}
 	slices.SortFunc(all, func(a, b shard) int { return strings.Compare(a.slots, b.slots) })
 	return all, nil
@@ -81,7 +90,11 @@ var errMoved = errors.New("slots of the source have moved to other masters: fini
 // masterAddr returns the address of the shard's current master.
 func (s shard) masterAddr() (string, error) {
 	if s.slots == "" {
-		return s.endpoint.FindMaster()
+		host, err := s.endpoint.FindMaster()
+		if errors.Is(err, topology.ErrDurableCluster) {
+			err = fmt.Errorf("%w; it may be that %w", err, errMoved)
+		}
+		return host, err
 	}
 	ranges, err := s.endpoint.SlotMap()
 	if err != nil {
@@ -103,17 +116,9 @@ func (s shard) String() string {
 }
 
 // has reports whether the slot of key belongs to the shard.
-func (s shard) has(key []byte) bool {
-	if s.slots == "" {
-		return true
-	}
-	slot := crc.Slot(key)
-	for text := range strings.SplitSeq(s.slots, " ") {
-		var first, last int
-		_, _ = fmt.Sscanf(text, "%d-%d", &first, &last) // this program has formatted the ranges
-		if first <= slot && slot <= last {
-			return true
-		}
-	}
-	return false
-}
+func (s shard) has(key []byte) bool { return s.set == nil || s.set.Has(crc.Slot(key)) }
+
+// isForeign reports whether a key or a channel in the shard's stream is only a copy from another shard. A durable
+// cluster logs the keys of an import that may yet fail, the deletion of the keys that it has given away, and each
+// PUBLISH in all shards.
+func (s shard) isForeign(key []byte) bool { return s.isDurable && !s.has(key) }

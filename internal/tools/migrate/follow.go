@@ -232,7 +232,7 @@ func (f *follower) processKeys(row *cmdtable.Row, name string, args [][]byte) er
 	}
 	slot, numInScope := -1, 0
 	for _, k := range keys {
-		if !f.scope.includes(args[k.Pos]) {
+		if !f.includes(args[k.Pos]) {
 			continue
 		}
 		numInScope++
@@ -307,7 +307,7 @@ func (f *follower) split(row *cmdtable.Row, name string, db int, args [][]byte) 
 		return
 	}
 	for i := 1; i+step <= len(args); i += step {
-		if f.scope.includes(args[i]) {
+		if f.includes(args[i]) {
 			f.add(f.target.slot(args[i]), db, append([][]byte{args[0]}, args[i:i+step]...))
 		}
 	}
@@ -317,7 +317,9 @@ func (f *follower) split(row *cmdtable.Row, name string, db int, args [][]byte) 
 func (f *follower) processKeyless(db int, name string, args [][]byte) {
 	switch {
 	case name == "publish":
-		f.add(f.target.slot(args[1]), db, args)
+		if !f.shard.isForeign(args[1]) {
+			f.add(f.target.slot(args[1]), db, args)
+		}
 	case !f.target.isCluster() && f.scope.Match == "":
 		f.add(0, db, args)
 	default:
@@ -386,7 +388,7 @@ func (f *follower) markDirty(row *cmdtable.Row, args [][]byte) {
 // markKeyDirty is like markDirty for one key of source database db.
 func (f *follower) markKeyDirty(db int, key []byte) {
 	entry := dirtyEntry(db, key)
-	if _, ok := f.scope.db(db); !ok || !f.scope.includes(key) || f.dirty[entry] {
+	if _, ok := f.scope.db(db); !ok || !f.includes(key) || f.dirty[entry] {
 		return
 	}
 	f.dirty[entry] = true
@@ -440,6 +442,9 @@ func (f *follower) processFlush(all bool) error {
 	}
 	return err
 }
+
+// includes reports whether the changes to a key are replayed.
+func (f *follower) includes(key []byte) bool { return f.scope.includes(key) && !f.shard.isForeign(key) }
 
 // owns reports whether a key in the target belongs to this source.
 func (f *follower) owns(key string) bool {

@@ -65,8 +65,8 @@ func (p *pause) extend() error {
 	return nil
 }
 
-// pauseFollowers pauses all nodes of a source that is a Raft group, so that a change of the leader does not end the
-// pause after this tool has exited. It returns the nodes that it could not pause.
+// pauseFollowers pauses all nodes of a source that is a Raft group or a durable cluster, so that a change of a leader
+// does not end the pause after this tool has exited. It returns the nodes that it could not pause.
 func (m *migration) pauseFollowers() (unpaused []string) {
 	for _, host := range m.From.GroupNodes() {
 		c, err := m.From.Dial(host)

@@ -389,7 +389,7 @@ func (m *migration) copy(s *stream, in *rdb.Reader) error {
 		return err
 	}
 	defer c.close()
-	c.search = m.searchCopierOf(s)
+	c.search, c.shard = m.searchCopierOf(s), s.shard
 	err = c.copySnapshot(in)
 	return errors.Join(err, c.finish())
 }

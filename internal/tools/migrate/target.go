@@ -158,7 +158,7 @@ func (m *migration) warnOfEviction(to *client) error {
 	if !m.To.FailsOver() {
 		return nil
 	}
-	info, err := to.info(to.host, "memory")
+	info, err := to.info(to.masters()[0], "memory")
 	if err == nil && info["maxmemory"] != "0" && info["maxmemory_policy"] != "noeviction" {
 		m.report.logf("the target may evict keys, and evictions before a failover are not detected: set " +
 			"maxmemory-policy to noeviction during the migration, or use --verify 100")

@@ -78,17 +78,20 @@ type SlotRange struct {
 	Host        string
 }
 
-// SlotMap returns the slot ranges from the first host that has them, or nil if the endpoint is not a cluster.
+// SlotMap returns the slot ranges from the first host that has them, or nil if the endpoint is not a cluster. Once
+// FindMaster has returned the leader of a group, the result stays nil.
 func (s *Endpoint) SlotMap() (ranges []SlotRange, err error) {
-	if s.Master != "" || s.IsGroup() {
+	if isPlain, _ := s.group.state(); s.Master != "" || isPlain {
 		return nil, nil
 	}
-	for _, host := range s.Hosts {
-		if ranges, err = s.askSlots(host); err == nil {
-			break
+	var first error
+	for hosts, i := s.Seeds(), 0; i < len(hosts); i++ {
+		if ranges, err = s.askSlots(hosts[i]); err == nil {
+			return ranges, nil
 		}
+		first, hosts = cmp.Or(first, err), appendNew(hosts, s.GroupNodes()...)
 	}
-	return ranges, err
+	return nil, first
 }
 
 // askSlots is SlotMap for one host.
@@ -99,15 +102,31 @@ func (s *Endpoint) askSlots(host string) ([]SlotRange, error) {
 	}
 	defer c.Close()
 	info, err := c.Info("cluster")
-	if err != nil || info["cluster_enabled"] != "1" {
-		return nil, err
-	}
-	if raft, err := c.RaftInfo(); err != nil || raft["raft_group"] != "" { // it only answers as a cluster
-		return nil, err
-	}
-	v, err := c.Do("CLUSTER", "SLOTS")
 	if err != nil {
 		return nil, err
+	}
+	if _, cluster := s.group.state(); cluster != "" && !info.IsDurableCluster() {
+		return nil, fmt.Errorf("%s no longer belongs to a durable cluster", host)
+	}
+	if info["cluster_enabled"] != "1" {
+		return nil, nil
+	}
+	raft, err := c.RaftInfo()
+	switch {
+	case err != nil:
+		return nil, err
+	case info.IsDurableCluster():
+		return s.group.askDurableSlots(c, host, raft["raft_cluster_id"])
+	case raft["raft_group"] != "": // it only answers as a cluster
+		return nil, nil
+	}
+	return listSlots(c, host)
+}
+
+func listSlots(c *remote.Conn, host string) ([]SlotRange, error) {
+	v, err := c.Do("CLUSTER", "SLOTS")
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", host, err)
 	}
 	return readSlots(v, host)
 }

@@ -4,35 +4,52 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"strconv"
 	"sync"
 
 	"vermilion/internal/tools/remote"
 )
 
-// group is what an Endpoint has learned about the Raft group of its server. The address of any node stands for the
-// group's leader. It is safe for concurrent use.
+// ErrDurableCluster means that a Raft group has been restarted with raft-cluster, so that its leader may no longer have
+// all keys.
+var ErrDurableCluster = errors.New("the Raft group has become a durable cluster")
+
+// group is what an Endpoint has learned about the Raft group of its server, or about all groups of its durable cluster.
+// The address of any node stands for the leader, or for the cluster. It is safe for concurrent use.
 type group struct {
 	mu       sync.Mutex
 	isSingle bool     // the server does not belong to a group
 	nodes    []string // the addresses of the group's nodes; nil unless the server is known to belong to a group
+	isPlain  bool     // FindMaster has returned a leader, so the caller takes the group for one server
+	cluster  string   // the ID of the durable cluster, once it is known to be founded
+	contact  string   // the node that has last answered for the durable cluster
 }
 
-// IsGroup reports whether FindMaster has found the endpoint to be a Raft group.
+// IsGroup reports whether SlotMap or FindMaster has found the endpoint to be a Raft group or a durable cluster.
 func (s *Endpoint) IsGroup() bool { return s.GroupNodes() != nil }
 
-// GroupNodes returns the known addresses of the endpoint's Raft group, or nil if it is not one.
+// GroupNodes returns the known addresses of the endpoint's Raft group or durable cluster, or nil.
 func (s *Endpoint) GroupNodes() []string {
 	s.group.mu.Lock()
 	defer s.group.mu.Unlock()
 	return slices.Clone(s.group.nodes)
 }
 
+// Seeds returns the addresses at which to ask about a cluster, the most promising first.
+func (s *Endpoint) Seeds() (hosts []string) {
+	g := &s.group
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return appendNew(nil, slices.Concat([]string{g.contact}, s.Hosts, g.nodes)...)
+}
+
 // FailsOver reports whether FindMaster can return another server after a failover.
 func (s *Endpoint) FailsOver() bool { return s.Master != "" || s.IsGroup() }
 
 // FindMaster returns the address to connect to outside a cluster: the server, the master that the Sentinels report, or
-// the leader of the server's Raft group.
+// the leader of the server's Raft group. If that leader has raft-cluster, the error is ErrDurableCluster.
 //
 // The given address is tried first. It may be a proxy port or a load balancer, and the only one that is reachable.
 func (s *Endpoint) FindMaster() (host string, err error) {
@@ -42,6 +59,9 @@ func (s *Endpoint) FindMaster() (host string, err error) {
 	if s.Master != "" || g.isSingle {
 		return s.Resolve()
 	}
+	if g.cluster != "" {
+		return "", ErrDurableCluster
+	}
 	var errs []error
 	candidates := slices.Clone(s.Hosts)
 	for i := 0; i < len(candidates); i++ {
@@ -49,12 +69,12 @@ func (s *Endpoint) FindMaster() (host string, err error) {
 		if err == nil {
 			return candidates[i], nil
 		}
-		errs = append(errs, err)
-		for _, node := range g.nodes {
-			if !slices.Contains(candidates, node) {
-				candidates = append(candidates, node)
-			}
+		if errors.Is(err, ErrDurableCluster) {
+			g.contact = candidates[i]
+			return "", err
 		}
+		errs = append(errs, err)
+		candidates = appendNew(candidates, g.nodes...)
 	}
 	if g.nodes == nil {
 		return "", errs[0]
@@ -80,21 +100,64 @@ func (s *Endpoint) askNode(host string) error {
 	case raft["raft_group"] == "":
 		return fmt.Errorf("%s no longer belongs to a Raft group", host)
 	}
-	s.group.add(host)
-	s.group.add(raft["raft_leader"])
+	g := &s.group
+	g.nodes = appendNew(g.nodes, host, raft["raft_leader"])
 	status, _ := c.Do("RAFT", "STATUS") // if the user may not run it, the leaders become known one by one
 	for _, member := range remote.ParseMap(status)["members"].Elems {
-		s.group.add(remote.ParseMap(member)["address"].Str)
+		g.nodes = appendNew(g.nodes, remote.ParseMap(member)["address"].Str)
+	}
+	if g.cluster = raft["raft_cluster_id"]; g.cluster != "" || (raft.ServesAsLeader() && raft["raft_cluster"] != "") {
+		return ErrDurableCluster
 	}
 	if !raft.ServesAsLeader() {
 		return fmt.Errorf("%s has the role %s, and its leader is %s", host, raft["raft_role"],
 			cmp.Or(raft["raft_leader"], "unknown"))
 	}
+	g.isPlain = true
 	return nil
 }
 
-func (g *group) add(address string) {
-	if address != "" && !slices.Contains(g.nodes, address) {
-		g.nodes = append(g.nodes, address)
+// askDurableSlots is SlotMap for a node with raft-cluster, to which c is connected. It records the nodes that this one
+// knows, even if it cannot list the slots: it may lack a leader, while other shards work.
+func (g *group) askDurableSlots(c *remote.Conn, host, cluster string) ([]SlotRange, error) {
+	ranges, err := listSlots(c, host)
+	reply, _ := c.Do("CLUSTER", "NODES") // if the user may not run it, only the leaders become known
+	nodes, _, _ := remote.ParseNodes(reply.Str)
+
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if g.cluster != "" && cluster != g.cluster {
+		return nil, fmt.Errorf("%s no longer belongs to the durable cluster %s", host, g.cluster)
 	}
+	g.cluster = cluster
+	if err == nil {
+		g.contact, g.nodes = host, nil // the view is current, so any other node has been removed
+	}
+	g.nodes = appendNew(g.nodes, host)
+	for _, r := range ranges {
+		g.nodes = appendNew(g.nodes, r.Host)
+	}
+	for _, n := range nodes {
+		if n.IP != "" {
+			g.nodes = appendNew(g.nodes, net.JoinHostPort(n.IP, strconv.Itoa(n.Port)))
+		}
+	}
+	return ranges, err
+}
+
+// state returns two of the fields.
+func (g *group) state() (isPlain bool, cluster string) {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.isPlain, g.cluster
+}
+
+// appendNew appends the addresses that are neither empty nor in the list.
+func appendNew(list []string, addresses ...string) []string {
+	for _, address := range addresses {
+		if address != "" && !slices.Contains(list, address) {
+			list = append(list, address)
+		}
+	}
+	return list
 }

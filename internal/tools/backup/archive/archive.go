@@ -16,6 +16,13 @@
 // question. This covers idle periods, and reveals when the recorder is catching up. While no shard has
 // writes, the segments that say so become rare; see Archiver.heartbeat.
 //
+// # Durable clusters
+//
+// A Raft group is one shard named repository.Single while its leader lacks raft-cluster, and a cluster while its leader
+// has it. The replication ID stays, so one timeline goes on under the other name; see Archiver.follow. The parameter
+// takes a restart, and all nodes need it before slots can move. Thus whatever is stored under the name
+// repository.Single has all keys.
+//
 // # Redis and Valkey
 //
 // These count every follower as a replica. chooseLink, status.refusal, link.handshake and link.acknowledge keep that
@@ -121,7 +128,7 @@ type Archiver struct {
 	running sync.WaitGroup // the shards
 	mu      sync.Mutex
 	shards  map[string]*shard
-	cluster *cluster // nil unless the source is known to be a cluster
+	cluster atomic.Pointer[cluster] // nil unless the source is known to be a cluster
 }
 
 // New returns an Archiver. It checks the options and opens the spool.
@@ -141,7 +148,9 @@ func New(o Options) (*Archiver, error) {
 	if a.spool, err = openSpool(o); err != nil {
 		return nil, fmt.Errorf("cannot use the spool (see --spool): %w", err)
 	}
-	a.sequence.observe(a.spool.lastSequence())
+	for _, t := range a.spool.tips() {
+		a.sequence.observe(t.Sequence)
+	}
 	return a, nil
 }
 
@@ -220,21 +229,44 @@ func (a *Archiver) stopAfterBases(ctx context.Context) {
 	}
 }
 
-// follow runs the shards until ctx is canceled and they have spooled everything.
+// follow runs the shards until ctx is canceled and they have spooled everything. While the nodes of a Raft group are
+// restarted with raft-cluster, each election can change whether the source is a cluster.
 func (a *Archiver) follow(ctx context.Context, isCluster bool) {
-	if isCluster {
-		a.followCluster(ctx)
-		return
+	for ; ; isCluster = !isCluster {
+		phase, end := context.WithCancel(ctx)
+		if isCluster {
+			a.followCluster(phase)
+		} else {
+			a.followSingle(phase)
+		}
+		end()
+		a.running.Wait()
+		if ctx.Err() != nil {
+			return
+		}
+		a.Log.Info("the Raft group has a leader with another setting of raft-cluster", "cluster", !isCluster)
 	}
+}
+
+// followSingle starts the only shard, and returns when ctx is canceled or the source has become a cluster.
+func (a *Archiver) followSingle(ctx context.Context) {
+	ctx, end := context.WithCancel(ctx)
+	defer end()
 	a.startShard(ctx, repository.Single, func() (clusterNode, error) {
 		host, err := a.source.FindMaster()
+		if errors.Is(err, topology.ErrDurableCluster) {
+			end()
+		}
 		return clusterNode{host: host}, err
 	})
-	a.running.Wait()
+	<-ctx.Done()
 }
 
 // report logs a failure that will be retried, or ends Run if the source has never worked and never will.
 func (a *Archiver) report(problems *problemLog, message string, err error) {
+	if errors.Is(err, topology.ErrDurableCluster) { // follow handles it
+		return
+	}
 	if a.Once || (isPermanent(err) && !a.hasFollowed.Load()) {
 		a.fail(a.withAdvice(err))
 		return

@@ -112,7 +112,7 @@ func (s *shard) requestBase(decided time.Time) {
 func isOutgrown(base repository.Object, catalog *repository.Catalog) bool {
 	var size int64
 	for _, o := range catalog.Objects {
-		if o.Kind == repository.KindSegment && o.Shard == base.Shard && o.From.After(base.To) {
+		if o.Kind == repository.KindSegment && (o.Shard == base.Shard || o.ID == base.ID) && o.From.After(base.To) {
 			size += o.Size
 		}
 	}

@@ -58,7 +58,13 @@ func (s *shard) askMember(c *remote.Conn, host string) (*status, error) {
 	if err != nil {
 		return nil, err
 	}
+	if s.source.IsGroup() { // it marks the slots that it has offered, but keeps all their keys until it has lost them
+		before[0].Open, after[0].Open = nil, nil
+	}
 	node.membership = membershipOf(before[0].Node, after, others)
+	if s.source.IsGroup() { // all slots have an owner, although a shard that joins or has left lists none
+		node.claim.Unassigned = nil
+	}
 	if last := s.master.Load(); last != nil {
 		node.nodes = last.nodes
 	}

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"vermilion/internal/layout"
 	"vermilion/internal/tools/remote"
 )
 
@@ -72,23 +73,31 @@ type cluster struct {
 
 type shardMaster struct {
 	clusterNode
-	seen time.Time
+	replicas []clusterNode
+	seen     time.Time
 }
 
-// followCluster runs a shard for each master, also one without slots, which may be about to import some.
+// followCluster starts a shard for each master, also one without slots, which may be about to import some. It returns
+// when ctx is canceled, or the source is a Raft group whose leader lacks raft-cluster.
 func (a *Archiver) followCluster(ctx context.Context) {
 	c := &cluster{Archiver: a, names: map[string]string{}, masters: map[string]shardMaster{}, discovered: a.started}
-	a.mu.Lock()
-	a.cluster = c
-	a.mu.Unlock()
+	a.cluster.Store(c)
+	defer a.cluster.Store(nil)
 	problems := problemLog{log: a.Log}
-	for turn := 0; ctx.Err() == nil; turn++ {
+	for turn := 0; ctx.Err() == nil && !c.isPlainGroup(); turn++ {
 		if err := c.discover(ctx, c.nodeToAsk(turn)); err != nil {
 			a.report(&problems, "cannot find all shards", err)
 		}
 		sleep(ctx, discoveryInterval)
 	}
-	a.running.Wait()
+}
+
+func (c *cluster) isPlainGroup() bool {
+	if !c.source.IsGroup() {
+		return false
+	}
+	_, err := c.source.FindMaster() // asks no server once the cluster is founded
+	return err == nil
 }
 
 // nodeToAsk returns one of the known nodes. Once none of them answers, it also tries the addresses of the source, which
@@ -96,7 +105,7 @@ func (a *Archiver) followCluster(ctx context.Context) {
 func (c *cluster) nodeToAsk(turn int) clusterNode {
 	nodes := slices.Clone(c.nodes)
 	if c.misses >= len(c.nodes) {
-		for _, host := range c.source.Hosts {
+		for _, host := range c.source.Seeds() {
 			nodes = append(nodes, clusterNode{host: host})
 		}
 	}
@@ -128,12 +137,16 @@ func (c *cluster) discover(ctx context.Context, node clusterNode) error {
 		return err
 	}
 	conn.Close()
-	if !slices.ContainsFunc(nodes, func(n clusterNode) bool { return n.Slots != nil }) {
+	switch assigned := assignedSlots(nodes); {
+	case assigned < layout.Slots && c.source.IsGroup(): // it lacks a leader, or is not a member
+		return fmt.Errorf("%s does not know all shards of a durable cluster; see RAFT STATUS", node.host)
+	case assigned == 0:
 		return nil // the node has left the cluster
 	}
 	masters, err := c.nameMasters(nodes)
 	c.misses = 0
-	c.nodes = slices.DeleteFunc(nodes, func(n clusterNode) bool { return n.Is("fail", "fail?", "noaddr", "handshake") })
+	isAbsent := func(n clusterNode) bool { return n.Is("fail", "fail?", "noaddr", "handshake") }
+	c.nodes = slices.DeleteFunc(slices.Clone(nodes), isAbsent)
 	slices.SortFunc(c.nodes, func(a, b clusterNode) int { return strings.Compare(a.ID, b.ID) })
 
 	c.stateMu.Lock()
@@ -146,7 +159,8 @@ func (c *cluster) discover(ctx context.Context, node clusterNode) error {
 		if old := c.masters[name]; old.ID != n.ID && old.Epoch > n.Epoch && time.Since(old.seen) < shardGrace {
 			continue
 		}
-		c.masters[name] = shardMaster{n, time.Now()}
+		replicas := slices.DeleteFunc(slices.Clone(nodes), func(other clusterNode) bool { return other.Master != n.ID })
+		c.masters[name] = shardMaster{n, replicas, time.Now()}
 	}
 	maps.DeleteFunc(c.masters, func(_ string, m shardMaster) bool { return time.Since(m.seen) > shardGrace })
 	absent := maps.Clone(c.masters)
@@ -161,6 +175,13 @@ func (c *cluster) discover(ctx context.Context, node clusterNode) error {
 		c.startShard(ctx, name, func() (clusterNode, error) { return c.findMaster(name) })
 	}
 	return err
+}
+
+func assignedSlots(nodes []clusterNode) (count int) {
+	for _, n := range nodes {
+		count += n.NumSlots()
+	}
+	return count
 }
 
 // nameMasters returns the masters among nodes by shard. It returns an error as well if one with slots is unreachable.
@@ -216,15 +237,31 @@ func (c *cluster) shardOf(n clusterNode) (string, error) {
 
 func (c *cluster) findMaster(shard string) (clusterNode, error) {
 	c.stateMu.Lock()
-	defer c.stateMu.Unlock()
-	if m, ok := c.masters[shard]; ok {
-		return m.clusterNode, nil
+	m, ok := c.masters[shard]
+	c.stateMu.Unlock()
+	switch {
+	case !ok:
+		return clusterNode{}, errors.New("the shard has no master")
+	case c.source.IsGroup():
+		return c.findLeader(append([]clusterNode{m.clusterNode}, m.replicas...))
 	}
-	return clusterNode{}, errors.New("the shard has no master")
+	return m.clusterNode, nil
 }
 
-func (a *Archiver) knownCluster() *cluster {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return a.cluster
+// findLeader asks the nodes of a Raft group which of them leads. An election does not change the epoch of a shard, so
+// the reports of other shards cannot be told from outdated ones.
+func (c *cluster) findLeader(members []clusterNode) (clusterNode, error) {
+	errs := []error{errors.New("the shard has no leader")}
+	for _, n := range members {
+		conn, nodes, err := c.dialNode(n)
+		if err != nil {
+			errs = append(errs, err)
+			continue
+		}
+		conn.Close()
+		if nodes[0].Is("master") {
+			return nodes[0], nil
+		}
+	}
+	return clusterNode{}, errors.Join(errs...)
 }

@@ -85,7 +85,8 @@ func (a *Archiver) noteRivals(ctx context.Context, catalog *repository.Catalog, 
 	}
 	var rivals []string
 	for _, h := range heads {
-		isMissing := !running[h.Shard] && len(running) > 0
+		// The timeline of a Raft group changes its name when that becomes a cluster. Until then, it counts as a rival.
+		isMissing := !running[h.Shard] && len(running) > 0 && !followed[h.Position.ID] && h.Shard != repository.Single
 		if isMissing {
 			hasDeparted, err := a.retireDeparted(ctx, catalog, h)
 			if err != nil && ctx.Err() == nil {

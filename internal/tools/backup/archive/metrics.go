@@ -63,7 +63,7 @@ func (a *Archiver) age(shards []*shard) (age time.Duration) {
 	if len(shards) == 0 {
 		return time.Since(a.started)
 	}
-	if c := a.knownCluster(); c != nil {
+	if c := a.cluster.Load(); c != nil {
 		c.stateMu.Lock()
 		age = time.Since(c.discovered)
 		c.stateMu.Unlock()

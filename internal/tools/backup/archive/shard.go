@@ -113,7 +113,7 @@ func (s *shard) watchMaster(ctx context.Context, problems *problemLog) error {
 	if err != nil {
 		return err
 	}
-	c, err := s.source.DialData(node.host)
+	c, err := s.dialData(node.host)
 	if err != nil {
 		return err
 	}
@@ -181,6 +181,7 @@ func (s *shard) awaitMaster(ctx context.Context) *status {
 
 // follow records the stream until ctx is canceled.
 func (s *shard) follow(ctx context.Context) {
+	s.adoptTip(ctx)
 	problems := problemLog{log: s.log}
 	for delay := time.Duration(0); sleep(ctx, delay); {
 		r, err := s.connect(ctx)
@@ -201,6 +202,19 @@ func (s *shard) follow(ctx context.Context) {
 			s.log.Warn("stopped following", "position", s.tip.Position.String(), "error", err.Error())
 		default:
 			s.report(&problems, "cannot follow the source", err)
+		}
+	}
+}
+
+// adoptTip continues what the spool has of a Raft group's timeline under another name.
+func (s *shard) adoptTip(ctx context.Context) {
+	master := s.awaitMaster(ctx)
+	if master == nil || !s.source.IsGroup() {
+		return
+	}
+	for _, t := range s.spool.tips() {
+		if t.ID == master.id && (s.tip.ID != t.ID || s.tip.Offset < t.Offset) {
+			s.tip = t
 		}
 	}
 }
@@ -300,7 +314,8 @@ func (s *shard) dialAfter(ctx context.Context, catalog *repository.Catalog) (*li
 			break
 		}
 		t, ok := catalog.Tip(ctx, id)
-		if ok && t.DB >= 0 && t.Shard == s.name && (id != s.tip.ID || t.Position.Offset > s.tip.Offset) {
+		isOwn := t.Shard == s.name || s.source.IsGroup() // no two groups share a timeline
+		if ok && t.DB >= 0 && isOwn && (id != s.tip.ID || t.Position.Offset > s.tip.Offset) {
 			l, err := s.dial(ctx, tip{
 				Position: t.Position, DB: t.DB, DBSince: t.Position.Offset, LastWrite: t.LastWrite, Tail: t.Tail,
 			})

@@ -138,12 +138,30 @@ type link struct {
 	recent window  // the stream before the last boundary
 }
 
-func (a *Archiver) dialLink(host string) (*link, error) {
-	c, err := a.source.DialData(host)
+// dialData connects to a server of the shard. The process at the other end is in a durable cluster for all its life or
+// not at all, so one check covers the connection.
+func (s *shard) dialData(host string) (*remote.Conn, error) {
+	c, err := s.source.DialData(host)
+	if err != nil || s.name != repository.Single || !s.source.IsGroup() {
+		return c, err
+	}
+	info, err := c.Info("cluster")
+	if info.IsDurableCluster() {
+		err = topology.ErrDurableCluster
+	}
+	if err != nil {
+		c.Close()
+		return nil, fmt.Errorf("%s: %w", host, err)
+	}
+	return c, nil
+}
+
+func (s *shard) dialLink(host string) (*link, error) {
+	c, err := s.dialData(host)
 	if err != nil {
 		return nil, err
 	}
-	server, err := a.askTimeline(c, host)
+	server, err := s.askTimeline(c, host)
 	if err == nil {
 		err = server.refusal()
 	}
@@ -160,7 +178,7 @@ func (a *Archiver) dialLink(host string) (*link, error) {
 // chooseLink connects to the server from which to get the stream of master after t, or else a base. That is the master
 // itself unless it would count the backup as a replica. Its replicas are then preferred, except if only the master can
 // continue without a new base.
-func (a *Archiver) chooseLink(master *status, t tip) (*link, error) {
+func (s *shard) chooseLink(master *status, t tip) (*link, error) {
 	var hosts []string
 	if master.countsBackups() && master.isMaster() {
 		hosts = master.replicas()
@@ -168,7 +186,7 @@ func (a *Archiver) chooseLink(master *status, t tip) (*link, error) {
 	var chosen *link
 	var errs []error
 	for _, host := range append(hosts, master.host) {
-		l, err := a.dialLink(host)
+		l, err := s.dialLink(host)
 		if err != nil {
 			errs = append(errs, err)
 			continue

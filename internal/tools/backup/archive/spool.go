@@ -94,13 +94,13 @@ func (s *spool) loadTip(shard string) (t tip) {
 	return t
 }
 
-// lastSequence returns the highest sequence number in the saved tips.
-func (s *spool) lastSequence() (last int64) {
-	tips, _ := os.ReadDir(filepath.Join(s.path, tipsDir))
-	for _, file := range tips {
-		last = max(last, s.loadTip(file.Name()).Sequence)
+// tips returns the saved tips of all shards.
+func (s *spool) tips() (all []tip) {
+	files, _ := os.ReadDir(filepath.Join(s.path, tipsDir))
+	for _, file := range files {
+		all = append(all, s.loadTip(file.Name()))
 	}
-	return last
+	return all
 }
 
 // saveTip records that everything up to t is in the spool or in the repository.
@@ -153,7 +153,7 @@ func (s *spool) nextBatch() (batch []spooled) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, o := range s.queue[:min(len(s.queue), maxUploads)] {
-		mustPrecede := func(b spooled) bool { return b.Shard == o.Shard }
+		mustPrecede := func(b spooled) bool { return b.Shard == o.Shard || b.ID == o.ID }
 		if slices.ContainsFunc(batch, mustPrecede) {
 			break
 		}

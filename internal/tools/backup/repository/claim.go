@@ -103,7 +103,13 @@ func (c *Catalog) Claims(ctx context.Context, p Position) iter.Seq2[Claim, error
 	}
 }
 
+// claimsIn returns the claims of a segment. One from outside a cluster implies a claim of all slots, which matters once
+// its Raft group has become a shard.
 func (r *Repository) claimsIn(ctx context.Context, p piece) (claims []Claim, err error) {
+	if p.Shard == Single {
+		all := SlotRanges{{0, layout.Slots - 1}}
+		return []Claim{{Start: p.Start, End: p.End, Period: Period{p.From, p.To}, Node: Single, Slots: all}}, nil
+	}
 	segments, err := r.segmentsIn(ctx, *p.Object)
 	for _, s := range segments {
 		if s.Start <= p.end {

@@ -11,7 +11,8 @@ import (
 // formatDir is the directory of all objects. It holds the version of the format.
 const formatDir = "v1"
 
-// Single is the name of the only shard of a source that is not a cluster.
+// Single is the name of the only shard of a source that is not a cluster. When a Raft group becomes a cluster, its
+// timeline goes on under another name. The shard of a timeline is therefore that of its last object.
 const Single = "main"
 
 // A Position names the state of a dataset after Offset bytes of the replication stream ID.

@@ -87,7 +87,7 @@ func (c *Catalog) describe(t *timeline, start, end int64) (Range, bool) {
 		if o.Kind == KindBase {
 			r.Bases++
 		}
-		r.Shard = o.Shard
+		r.Shard = t.last().Shard
 		r.Start = min(r.Start, max(o.Start, start))
 		if o.arrived() >= reached { // otherwise its time comes from a clock that was ahead, or a writer that was behind
 			reached, r.To = o.arrived(), o.To
@@ -137,7 +137,7 @@ func (c *Catalog) Gaps() []Gap {
 		}
 		end := newest.To
 		for _, o := range c.Objects {
-			if o.Shard == shard && o.To.After(end) {
+			if o.To.After(end) && c.timelines[o.ID].last().Shard == shard {
 				end = o.To
 			}
 		}

@@ -103,7 +103,7 @@ func (s *selection) chooseSlots(cuts []repository.Cut, fixed int) error {
 	return s.lookBack(all, pending)
 }
 
-// wantedSlots returns the slots in which a key can match the patterns.
+// wantedSlots returns the selected slots in which a key can match the patterns.
 func (s *selection) wantedSlots() (wanted layout.SlotSet) {
 	for _, pattern := range s.Match {
 		slot := crc.PatternSlot([]byte(pattern))
@@ -114,7 +114,10 @@ func (s *selection) wantedSlots() (wanted layout.SlotSet) {
 		wanted.Add(slot)
 	}
 	if wanted.Len() == 0 {
-		return allSlots
+		wanted = allSlots
+	}
+	if s.Slots != nil {
+		wanted.Intersect(s.Slots)
 	}
 	return wanted
 }

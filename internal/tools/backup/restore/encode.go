@@ -56,7 +56,7 @@ func (e *encoder) add(snapshot io.Reader, p *part) error {
 	e.snapshots++
 	// All shards have the same index definitions. They cover database 0.
 	db, ok := e.database(0)
-	withIndexes := e.snapshots == 1 && e.Match == nil && ok && db == 0
+	withIndexes := e.snapshots == 1 && e.withDefinitions() && ok && db == 0
 	whole := p.slots == nil && e.Match == nil && e.DBs == nil
 	in := rdb.NewReader(snapshot, rdb.ReadOptions{MaxBuffered: math.MaxInt})
 	var indexData int64
@@ -79,7 +79,7 @@ func (e *encoder) add(snapshot io.Reader, p *part) error {
 				e.out.Aux(name, string(r.Aux))
 			}
 		case rdb.RecordFunction:
-			if name := migrate.LibraryName(string(r.Aux)); e.Match == nil && !e.libraries[name] {
+			if name := migrate.LibraryName(string(r.Aux)); e.withDefinitions() && !e.libraries[name] {
 				e.libraries[name] = true
 				e.out.Function(r.Aux)
 			}

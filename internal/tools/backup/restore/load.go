@@ -113,7 +113,7 @@ func (j *job) replay(p *part, base io.Reader, log *repository.Log, search *probe
 	if err := j.scratch.load(in); err != nil {
 		return err
 	}
-	if j.Match == nil {
+	if j.withDefinitions() {
 		if err := j.scratch.checkCounter("definition_load_errors", errDefinition); err != nil {
 			return err
 		}

@@ -64,7 +64,7 @@ func (s *selection) choose() error {
 		return errors.New("the positions belong to different datasets")
 	}
 	s.time = cuts[0].Time
-	s.parts = []*part{{plan: cuts[0].Plan}}
+	s.parts = []*part{{plan: cuts[0].Plan, slots: s.Slots}}
 	return nil
 }
 

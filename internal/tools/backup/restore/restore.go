@@ -54,8 +54,9 @@ type Options struct {
 	AllowPartial  bool // slots that cannot be restored are left out
 	AllowEviction bool // the target's memory is not checked
 
-	Match    []string    // glob patterns; nil for all keys and also the functions and indexes
-	DBs      map[int]int // maps the selected databases to their new numbers; nil for all
+	Match    []string        // glob patterns; nil for all keys
+	Slots    *layout.SlotSet // nil for all keys
+	DBs      map[int]int     // maps the selected databases to their new numbers; nil for all
 	ShiftTTL bool
 	Digest   bool
 
@@ -64,6 +65,9 @@ type Options struct {
 	DeepPaths string    // the source's json-auto-create-deep-paths, or "" if it is not known
 	Problems  io.Writer // receives what the target lacks or already has
 }
+
+// withDefinitions reports whether the functions and indexes are restored too.
+func (o *Options) withDefinitions() bool { return o.Match == nil && o.Slots == nil }
 
 // Result describes a restored state.
 type Result struct {
