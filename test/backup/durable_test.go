@@ -128,7 +128,9 @@ func (d *durable) wantNoGap(shards int) {
 	d.t.Helper()
 	l := d.repo.list()
 	hasMoreBases := slices.ContainsFunc(l.Ranges, func(r timeRange) bool { return r.Bases != 1 })
-	if len(l.Ranges) != shards || hasMoreBases || len(l.Gaps)+len(l.Refused)+len(l.Undecided) != 0 {
+	end := d.stored[len(d.stored)-1].from // the logs do not end at the same instant
+	hasRefusal := slices.ContainsFunc(l.Refused, func(r timeRange) bool { return r.From.Before(end) })
+	if len(l.Ranges) != shards || hasMoreBases || hasRefusal || len(l.Gaps)+len(l.Undecided) != 0 {
 		d.t.Errorf("the backup is not continuous: %+v", l)
 	}
 }
@@ -209,17 +211,21 @@ func TestGroupGrowsUnobserved(t *testing.T) {
 			d.Join(t, second)
 			d.Move(t, second, half, crc.Slots-1)
 			d.ledger.awaitWrites()
+			restarted := time.Now()
 			if keepsSpool {
 				p.start()
 			} else {
 				p.start("--spool", t.TempDir())
 			}
 			d.awaitStored(first, second)
+			d.awaitStored(first, second)
 			stopWriting()
 			d.checkLatest(p)
 			d.wantNoGap(2)
 			d.checkRestoreAt(d.stored[0].to)
-			d.checkRestoresBetween(d.stored[1].to, d.stored[2].to, 3)
+			d.checkRestoreAt(d.stored[2].to)
+			// The writes that the program has missed all seem to have been made when it returned.
+			d.checkRestoresBetween(restarted, d.stored[2].to, 5)
 			d.repo.must("verify")
 		})
 	}
@@ -291,11 +297,14 @@ func TestRecoveredShard(t *testing.T) {
 	p := d.follow(groups[0])
 	d.repo.awaitBase(2)
 	g := groups[0]
-	survivor := g.AwaitHealthy(t)
+	survivor := g.Others(g.AwaitHealthy(t))[0]
 	for _, n := range g.Others(survivor) {
 		n.Wipe(t)
 	}
-	survivor.Client(t).AwaitAccepted(t, ".", "RAFT", "RECOVER", g.Name())
+	oracle.Eventually(t, "the recovery", func() bool {
+		reply, err := survivor.Do("RAFT", "RECOVER", g.Name()) // refused until the others are known to be down
+		return err == nil && !reply.IsError()
+	})
 	_, err := g.Launch()
 	check(t, err)
 	d.AwaitSettled(t)

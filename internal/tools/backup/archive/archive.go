@@ -233,29 +233,30 @@ func (a *Archiver) stopAfterBases(ctx context.Context) {
 // restarted with raft-cluster, each election can change whether the source is a cluster.
 func (a *Archiver) follow(ctx context.Context, isCluster bool) {
 	for ; ; isCluster = !isCluster {
-		phase, end := context.WithCancel(ctx)
+		phase, end := context.WithCancelCause(ctx)
 		if isCluster {
 			a.followCluster(phase)
 		} else {
-			a.followSingle(phase)
+			a.followSingle(phase, end)
 		}
-		end()
+		end(errRenamed)
 		a.running.Wait()
 		if ctx.Err() != nil {
 			return
 		}
-		a.Log.Info("the Raft group has a leader with another setting of raft-cluster", "cluster", !isCluster)
+		a.Log.Info(errRenamed.Error(), "cluster", !isCluster)
 	}
 }
 
-// followSingle starts the only shard, and returns when ctx is canceled or the source has become a cluster.
-func (a *Archiver) followSingle(ctx context.Context) {
-	ctx, end := context.WithCancel(ctx)
-	defer end()
+// errRenamed stops a shard whose timeline goes on under another name.
+var errRenamed = errors.New("the Raft group has a leader with another setting of raft-cluster")
+
+// followSingle starts the only shard, and returns when ctx is canceled. It calls end if the source becomes a cluster.
+func (a *Archiver) followSingle(ctx context.Context, end context.CancelCauseFunc) {
 	a.startShard(ctx, repository.Single, func() (clusterNode, error) {
 		host, err := a.source.FindMaster()
 		if errors.Is(err, topology.ErrDurableCluster) {
-			end()
+			end(errRenamed)
 		}
 		return clusterNode{host: host}, err
 	})

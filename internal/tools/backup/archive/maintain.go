@@ -85,8 +85,9 @@ func (a *Archiver) noteRivals(ctx context.Context, catalog *repository.Catalog, 
 	}
 	var rivals []string
 	for _, h := range heads {
-		// The timeline of a Raft group changes its name when that becomes a cluster. Until then, it counts as a rival.
-		isMissing := !running[h.Shard] && len(running) > 0 && !followed[h.Position.ID] && h.Shard != repository.Single
+		// Outside a cluster, any other timeline is a rival, and a Raft group's own may still have its former name.
+		inCluster := h.Shard != repository.Single && !running[repository.Single]
+		isMissing := inCluster && !running[h.Shard] && len(running) > 0
 		if isMissing {
 			hasDeparted, err := a.retireDeparted(ctx, catalog, h)
 			if err != nil && ctx.Err() == nil {

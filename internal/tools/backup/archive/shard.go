@@ -195,7 +195,7 @@ func (s *shard) follow(ctx context.Context) {
 		}
 		switch {
 		case ctx.Err() != nil:
-			if err != nil && r != nil {
+			if err != nil && r != nil && !errors.Is(context.Cause(ctx), errRenamed) {
 				s.log.Warn("the last writes may be missing", "error", err.Error())
 			}
 		case r != nil:
