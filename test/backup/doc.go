@@ -14,6 +14,7 @@
 //
 //	VERMILION_SEED=random VERMILION_SCALE=1 go test ./test/backup -timeout 30m
 //
-// TestCluster restores by time instead, during failovers and slot migrations. The other tests cover single cases,
-// such as bad input, and plant faults to show that the comparison with a mark notices them.
+// TestCluster and TestDurableCluster restore by time instead, during failovers and slot migrations. So does
+// TestGroupGrows, whose group has 5 million keys at full size. The other tests cover single cases, such as bad input,
+// and plant faults to show that the comparison with a mark notices them.
 package backup

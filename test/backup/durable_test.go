@@ -290,7 +290,18 @@ func TestUndoInDurableCluster(t *testing.T) {
 	d.checkLatest(p)
 }
 
-// A shard is recovered from one node. Its new timeline supersedes the old one.
+// A node that answers as a Sentinel names only the leader of its own shard.
+func TestSentinelAddressOfDurableCluster(t *testing.T) {
+	t.Parallel()
+	g := grouptest.StartCluster(t, 1, grouptest.Options{}).Shards[0]
+	r := inDirectory(t)
+	out, err := r.once("run", "sentinel://"+g.Nodes[0].Addr+"/"+g.Name(), "--spool", t.TempDir())
+	if err == nil || !strings.Contains(string(out), "durable cluster") || r.list().Ranges != nil {
+		t.Errorf("got %v: %s", err, out)
+	}
+}
+
+// A shard is recovered from one node. The program follows its new timeline, but cannot know that this has all writes.
 func TestRecoveredShard(t *testing.T) {
 	t.Parallel()
 	d, groups := startDurable(t, 0)
@@ -298,6 +309,7 @@ func TestRecoveredShard(t *testing.T) {
 	d.repo.awaitBase(2)
 	g := groups[0]
 	survivor := g.Others(g.AwaitHealthy(t))[0]
+	old := positionIn(g.Must(t, "INFO", "replication")).id
 	for _, n := range g.Others(survivor) {
 		n.Wipe(t)
 	}
@@ -311,7 +323,8 @@ func TestRecoveredShard(t *testing.T) {
 	stopWriting := d.ledger.write()
 	d.awaitStored(groups...)
 	stopWriting()
-	d.repo.await("that one timeline is the latest", func(l listing) bool { return l.Undecided == nil })
+	wantRefusalWith(t, d.viewer.restore(d.repo), old)
+	d.repo.must("retire", "--timeline", old)
 	d.checkLatest(p)
 }
 

@@ -234,13 +234,16 @@ func commandsCompressed(p *project, c campaigns) []phase {
 	}
 }
 
-// backups runs all campaigns at once, because they mostly wait for segments to be stored.
+// backups runs all campaigns at once, because they mostly wait for segments to be stored. The test with millions of
+// keys needs the machine for itself.
 func backups(p *project, c campaigns) []phase {
-	s := p.server("plain", plainBuild)
+	const large = "^TestGroupGrows$"
+	s, suite := p.server("plain", plainBuild), packageSet{backupSuite}
 	return []phase{
 		{name: "install", run: install},
 		{name: "build", run: s.build},
-		{name: "backups", needs: setupPhases, run: c.suites(s, packageSet{backupSuite}, "-parallel=8", "-skip=S3")},
+		{name: "backups", needs: setupPhases, run: c.suites(s, suite, "-parallel=8", "-skip=S3|"+large)},
+		{name: "growth", needs: setupPhases, after: []string{"backups"}, run: c.suites(s, suite, "-run="+large)},
 	}
 }
 

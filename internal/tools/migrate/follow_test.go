@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crc"
+	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/aof"
 )
@@ -17,11 +18,17 @@ import (
 // queued feeds commands to a follower and returns the queued changes, by slot in a cluster.
 func queued(t *testing.T, scope *Scope, cluster bool, lines ...string) []string {
 	t.Helper()
+	return queuedFrom(t, shard{}, scope, cluster, lines...)
+}
+
+func queuedFrom(t *testing.T, from shard, scope *Scope, cluster bool, lines ...string) []string {
+	t.Helper()
 	to := &client{capabilities: capabilities{idempotency: true}}
 	if cluster {
 		to.slots = make([]string, crc.Slots)
 	}
-	f := (&migration{Options: &Options{Scope: *scope}, report: &report{out: io.Discard}}).newFollower(&stream{target: to, state: "n"})
+	m := &migration{Options: &Options{Scope: *scope}, report: &report{out: io.Discard}}
+	f := m.newFollower(&stream{shard: from, target: to, state: "n"})
 	f.dbs = map[int]bool{0: true, 1: true, 2: true}
 	var text []byte
 	for _, line := range lines {
@@ -52,6 +59,16 @@ func queued(t *testing.T, scope *Scope, cluster bool, lines ...string) []string 
 	}
 	slices.Sort(got)
 	return got
+}
+
+// An import that has failed must neither write nor delete the keys of another shard.
+func TestForeignKeysOfDurableShard(t *testing.T) {
+	from := shard{set: new(layout.SlotSet), isDurable: true}
+	from.set.Add(crc.Slot([]byte("a")))
+	got := queuedFrom(t, from, &Scope{}, false, "INCR a", "INCR b", "UNLINK b", "PUBLISH a 1", "PUBLISH b 1")
+	if want := []string{"0: INCR a", "0: PUBLISH a 1"}; !slices.Equal(got, want) {
+		t.Errorf("%q, want %q", got, want)
+	}
 }
 
 func TestChanges(t *testing.T) {

@@ -263,12 +263,13 @@ func (a *Archiver) followSingle(ctx context.Context, end context.CancelCauseFunc
 	<-ctx.Done()
 }
 
-// report logs a failure that will be retried, or ends Run if the source has never worked and never will.
+// report logs a failure that will be retried, or ends Run if the source will not work with these options.
 func (a *Archiver) report(problems *problemLog, message string, err error) {
-	if errors.Is(err, topology.ErrDurableCluster) { // follow handles it
+	isOneShard := errors.Is(err, topology.ErrDurableCluster)
+	if isOneShard && a.source.IsGroup() { // follow handles that, unless Sentinel commands have named the server
 		return
 	}
-	if a.Once || (isPermanent(err) && !a.hasFollowed.Load()) {
+	if a.Once || isOneShard || (isPermanent(err) && !a.hasFollowed.Load()) {
 		a.fail(a.withAdvice(err))
 		return
 	}

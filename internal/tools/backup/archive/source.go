@@ -142,7 +142,7 @@ type link struct {
 // not at all, so one check covers the connection.
 func (s *shard) dialData(host string) (*remote.Conn, error) {
 	c, err := s.source.DialData(host)
-	if err != nil || s.name != repository.Single || !s.source.IsGroup() {
+	if err != nil || s.name != repository.Single {
 		return c, err
 	}
 	info, err := c.Info("cluster")
@@ -274,6 +274,8 @@ func (a *Archiver) withAdvice(err error) error {
 		advice = "put the user in the address (redis://user:@host), and the password there or in " + PasswordVariable
 	case reply.HasCode("NOPERM"):
 		advice = "the user needs the ACL rules " + Privileges + ", and also " + FurtherPrivileges
+	case errors.Is(err, topology.ErrDurableCluster):
+		advice = "run the program again, with the address of any node as the source"
 	case errors.Is(err, topology.ErrNoPSYNC):
 		advice = "a backup needs the command PSYNC, which most hosted services disable"
 	case !a.source.TLS && !a.hasAnswered.Load() && (errors.Is(err, io.EOF) || errors.Is(err, syscall.ECONNRESET)):
