@@ -239,11 +239,12 @@ func commandsCompressed(p *project, c campaigns) []phase {
 func backups(p *project, c campaigns) []phase {
 	const large = "^TestGroupGrows$"
 	s, suite := p.server("plain", plainBuild), packageSet{backupSuite}
+	growth := c.suites(s, suite, "-run="+large, "-timeout=45m")
 	return []phase{
 		{name: "install", run: install},
 		{name: "build", run: s.build},
 		{name: "backups", needs: setupPhases, run: c.suites(s, suite, "-parallel=8", "-skip=S3|"+large)},
-		{name: "growth", needs: setupPhases, after: []string{"backups"}, run: c.suites(s, suite, "-run="+large)},
+		{name: "growth", needs: setupPhases, after: []string{"backups"}, run: growth},
 	}
 }
 

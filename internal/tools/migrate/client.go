@@ -34,7 +34,7 @@ type client struct {
 	capabilities                   // the features that all servers support
 	runIDs       map[string]string // the run_id of each server, by address; it changes when the server restarts
 	histories    map[string]string // see checkHistory
-	groups       map[string]string // the Raft group of each server that has been its leader, by address
+	groups       map[string]string // the Raft group of each server, by address
 }
 
 // retryAfter is the delay between attempts.
@@ -231,6 +231,7 @@ func (c *client) checkHistory(host string, cn *remote.Conn, runID string) error 
 		return fmt.Errorf("%s: %w", host, topology.ErrDurableCluster)
 	}
 	if raft["raft_group"] != "" {
+		c.groups[host] = raft["raft_group"]
 		if !raft.ServesAsLeader() {
 			return fmt.Errorf("%s is not the leader of its Raft group", host)
 		}
@@ -241,7 +242,6 @@ func (c *client) checkHistory(host string, cn *remote.Conn, runID string) error 
 			return err
 		}
 		owner, history = raft["raft_group"], replication["master_replid"]
-		c.groups[host] = owner
 	}
 	previous, isKnown := c.histories[owner]
 	isNewShard := isDurable && !isKnown // it has received its slots with all their keys
@@ -340,8 +340,8 @@ func (c *client) reroute(reqs []*request) (failedOver bool) {
 		return false
 	}
 	if c.isCluster() {
-		for _, req := range reqs {
-			req.host = c.successor(req.host)
+		if c.endpoint.IsGroup() {
+			c.followLeaders(reqs)
 		}
 		return false
 	}
@@ -355,20 +355,18 @@ func (c *client) reroute(reqs []*request) (failedOver bool) {
 	return true
 }
 
-// successor returns the leader of the Raft group that host has led, or host if no other is known.
-func (c *client) successor(host string) string {
-	if c.groups[host] == "" {
-		return host
-	}
+// followLeaders directs the requests for a given node of a durable cluster to the current leader of its shard.
+func (c *client) followLeaders(reqs []*request) {
 	for _, master := range c.masters() {
 		if c.groups[master] == "" {
 			_, _ = c.conn(master, 0) // learns its group; after a failure, the next attempt does
 		}
-		if c.groups[master] == c.groups[host] {
-			return master
+		for _, req := range reqs {
+			if group := c.groups[req.host]; group != "" && group == c.groups[master] {
+				req.host = master
+			}
 		}
 	}
-	return host
 }
 
 // isTransient reports whether a retry may succeed, either later or on another node.
