@@ -31,14 +31,15 @@ type durable struct {
 // A moment says that a restore to the time to has all writes that were acknowledged before the time from.
 type moment struct{ from, to time.Time }
 
-func newDurable(t *testing.T, electionTimeout time.Duration) *durable {
-	c := grouptest.NewCluster(grouptest.Options{Args: sourceArgs, ElectionTimeout: electionTimeout})
+func newDurable(t *testing.T, options grouptest.Options) *durable {
+	options.Args = sourceArgs
+	c := grouptest.NewCluster(options)
 	return &durable{Cluster: c, t: t, repo: inDirectory(t), viewer: newViewer(t, oracle.Ours(t))}
 }
 
 // startDurable starts a cluster with two shards, and with keys. The spare groups have not joined.
 func startDurable(t *testing.T, spare int) (*durable, []*grouptest.Group) {
-	d := newDurable(t, 500*time.Millisecond)
+	d := newDurable(t, grouptest.Options{ElectionTimeout: 500 * time.Millisecond})
 	var groups []*grouptest.Group
 	for range 2 + spare {
 		groups = append(groups, d.NewGroup(t))
@@ -51,7 +52,7 @@ func startDurable(t *testing.T, spare int) (*durable, []*grouptest.Group) {
 
 // startPlain starts a group with keys. The second group has not joined.
 func startPlain(t *testing.T, keys int, electionTimeout time.Duration) (d *durable, first, second *grouptest.Group) {
-	d = newDurable(t, electionTimeout)
+	d = newDurable(t, grouptest.Options{ElectionTimeout: electionTimeout})
 	first, second = d.NewPlainGroup(t), d.NewGroup(t)
 	_, err := first.Launch()
 	check(t, err)

@@ -106,7 +106,8 @@ func (l *ledger) setOn(host string, keys []int, value func(key int) int, acked m
 	for i := 0; i < len(keys) && err == nil; i++ {
 		reply, readErr := c.Reply()
 		owner := &l.owners[keySlot(keys[i])]
-		switch err = readErr; {
+		err = readErr
+		switch {
 		case err == nil && !reply.IsError():
 			*owner, acked[keys[i]] = host, true
 		case strings.HasPrefix(reply.Str, "MOVED"):
@@ -205,7 +206,7 @@ func (l *ledger) check(from, to time.Time, servers ...*oracle.Client) {
 	}
 }
 
-// scanNumbers visits the keys of a ledger on a server that nobody writes to.
+// scanNumbers visits the keys of a ledger on a server that no client writes to.
 func scanNumbers(t *testing.T, c *oracle.Client, visit func(key, number int) error) error {
 	for cursor := "0"; ; {
 		page := c.Must(t, "SCAN", cursor, "COUNT", "5000")
@@ -226,7 +227,8 @@ func scanNumbers(t *testing.T, c *oracle.Client, visit func(key, number int) err
 				return err
 			}
 		}
-		if cursor = string(page.Elems[0].Text); cursor == "0" {
+		cursor = string(page.Elems[0].Text)
+		if cursor == "0" {
 			return nil
 		}
 	}

@@ -106,7 +106,8 @@ func (s *Endpoint) askNode(host string) error {
 	for _, member := range remote.ParseMap(status)["members"].Elems {
 		g.nodes = appendNew(g.nodes, remote.ParseMap(member)["address"].Str)
 	}
-	if g.cluster = raft["raft_cluster_id"]; g.cluster != "" || (raft.ServesAsLeader() && raft["raft_cluster"] != "") {
+	g.cluster = raft["raft_cluster_id"]
+	if g.cluster != "" || (raft.ServesAsLeader() && raft["raft_cluster"] != "") {
 		return ErrDurableCluster
 	}
 	if !raft.ServesAsLeader() {

@@ -162,12 +162,12 @@ func TestPacer(t *testing.T) {
 	}
 }
 
-// No object is uploaded together with an earlier one of its shard.
+// No object is uploaded together with an earlier one of its shard or its timeline.
 func TestNextBatch(t *testing.T) {
-	for queue, want := range map[string]int{"a b c": 3, "a b a c": 2} {
+	for queue, want := range map[string]int{"a1 b2 c3": 3, "a1 b2 a3 c4": 2, "a1 b1": 1} {
 		s := new(spool)
-		for shard := range strings.FieldsSeq(queue) {
-			s.add(repository.Object{Shard: shard}, nil)
+		for name := range strings.FieldsSeq(queue) {
+			s.add(repository.Object{Shard: name[:1], ID: name[1:]}, nil)
 		}
 		if got := len(s.nextBatch()); got != want {
 			t.Errorf("%s: got %d objects, want %d", queue, got, want)

@@ -12,7 +12,7 @@ import (
 const formatDir = "v1"
 
 // Single is the name of the only shard of a source that is not a cluster. When a Raft group becomes a cluster, its
-// timeline goes on under another name. The shard of a timeline is therefore that of its last object.
+// timeline goes on under another name. A timeline therefore belongs to the shard that its last object names.
 const Single = "main"
 
 // A Position names the state of a dataset after Offset bytes of the replication stream ID.
