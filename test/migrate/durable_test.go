@@ -128,7 +128,8 @@ func TestOutOfDurableCluster(t *testing.T) {
 	var copies site
 	for _, g := range c.Shards {
 		for _, n := range g.Nodes { // any of them may become a leader
-			if stats := n.Client(t).Must(t, "INFO", "commandstats"); !strings.Contains(string(stats.Text), "client|pause") {
+			stats := n.Client(t).Must(t, "INFO", "commandstats")
+			if !strings.Contains(string(stats.Text), "client|pause") {
 				t.Errorf("%s has not been paused", n)
 			}
 			n.Client(t).Must(t, "CLIENT", "UNPAUSE")
