@@ -225,6 +225,10 @@ func (f *follower) processKeys(row *cmdtable.Row, name string, args [][]byte) er
 		f.processKeyless(db, name, args)
 		return nil
 	}
+	// Slots are on their way to this master. If that fails, it deletes their keys, which the target must keep.
+	if key := args[keys[0].Pos]; !f.shard.isDurable && !f.shard.has(key) {
+		return fmt.Errorf("a master has changed %.100q, which is in a slot of another: %w", key, errMoved)
+	}
 	mayDiverge := (f.pathsDiffer && mayCreatePath(args[0])) || (f.sketchesDiffer && name == "cms.incrby")
 	if mayDiverge || f.usesDirty(keys, args) || (name == "restore" && restoresElementTTLs(args[3])) {
 		f.markDirty(row, args)

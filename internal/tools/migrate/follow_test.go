@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
@@ -68,6 +69,16 @@ func TestForeignKeysOfDurableShard(t *testing.T) {
 	got := queuedFrom(t, from, &Scope{}, false, "INCR a", "INCR b", "UNLINK b", "PUBLISH a 1", "PUBLISH b 1")
 	if want := []string{"0: INCR a", "0: PUBLISH a 1"}; !slices.Equal(got, want) {
 		t.Errorf("%q, want %q", got, want)
+	}
+}
+
+// In any other cluster, such a key may be the only copy.
+func TestForeignKeyEndsTheRun(t *testing.T) {
+	m := &migration{Options: &Options{}, report: &report{out: io.Discard}}
+	f := m.newFollower(&stream{shard: shard{set: new(layout.SlotSet)}, target: &client{}, state: "n"})
+	f.dbs = map[int]bool{0: true}
+	if err := f.process([][]byte{[]byte("UNLINK"), []byte("b")}, 1); !errors.Is(err, errMoved) {
+		t.Errorf("got %v, want %v", err, errMoved)
 	}
 }
 
