@@ -81,6 +81,6 @@ func TestSwapDB(t *testing.T) {
 	r.want("SWAPDB 5 0", "+OK|")
 	r.want("GET b", "$1|2|")
 	r.want("GET a", "$-1|")
-	r.c.Cfg.ClusterEnabled = true
+	r.c.W.Space().InCluster = true
 	r.want("SWAPDB x y", "-ERR SWAPDB is not allowed in cluster mode|")
 }

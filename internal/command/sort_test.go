@@ -39,7 +39,7 @@ func TestSort(t *testing.T) {
 	r.want("SORT z BY nosort", "*3|$1|b|$1|c|$1|a|")
 	r.want("SORT z BY nosort DESC LIMIT 0 2", "*2|$1|a|$1|c|")
 	r.want("OBJECT ENCODING z", "$8|skiplist|")
-	r.c.Cfg.ClusterEnabled = true
+	r.c.W.Space().InCluster = true
 	r.want("SORT z BY nosort GET #", "*3|$1|b|$1|c|$1|a|")
 	r.want("SORT z GET w_*", "-"+errSortGetCluster+"|")
 	r.want("SORT {z}1 BY {z}*", "*0|")
