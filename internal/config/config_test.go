@@ -308,7 +308,7 @@ func TestRewriteAll(t *testing.T) {
 		for _, v := range append(append([]string(nil), commonValues...), wordValues[p.Name]...) {
 			switch p.Name {
 			case "dir", "logfile": // these depend on the file system
-			case "cluster-enabled", "replicaof", "raft-group", "raft-nodes": // exclude each other
+			case "cluster-enabled", "replicaof", "raft-group", "raft-cluster", "raft-nodes": // exclude each other
 			case "aclfile": // would drop the users
 			default:
 				p.set(p.words(v)) // many are refused; the last good one stays

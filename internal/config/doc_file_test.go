@@ -124,7 +124,8 @@ func TestDefaultFileComplete(t *testing.T) {
 			}
 			blocks[s.name] = s.block
 		}
-		if !s.active && s.name != "raft-group" && s.name != "raft-nodes" { // they exclude the example of replicaof
+		needsGroup := s.name == "raft-group" || s.name == "raft-cluster" || s.name == "raft-nodes"
+		if !s.active && !needsGroup { // a group excludes the example of replicaof
 			notSet.WriteString(s.line + "\n")
 		}
 	}

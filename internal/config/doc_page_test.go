@@ -164,6 +164,7 @@ func boundText(n int64, format func(int64) string) string {
 // effectHere lists the parameters that take effect within this package, so no other package reads their fields.
 var effectHere = []string{
 	"compatibility", "extended-redis-compatibility", // used by Identity
+	"cluster-enabled",                 // used by Failover
 	"cluster-preferred-endpoint-type", // used by PreferredEndpoint
 	"debug-context",                   // DebugInfo shows it
 	"dir",                             // is the working directory
