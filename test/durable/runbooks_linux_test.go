@@ -179,7 +179,7 @@ func TestGroupBecomesCluster(t *testing.T) {
 			wantReply(t, n, "2", "GET", "b")
 		}
 	}
-	wantReply(t, g.AwaitLeader(t), "has a compaction rule", found...)
+	awaitReply(t, g.AwaitLeader(t), "has a compaction rule", found...)
 	g.Must(t, "DEL", "avg")
 	g.Must(t, "TS.ADD", "raw", "40", "1")
 	g.AwaitLeader(t).Client(t).Must(t, "RAFT", "SNAPSHOT")
