@@ -147,3 +147,30 @@ func TestRank(t *testing.T) {
 		t.Errorf("written as\n%s", got)
 	}
 }
+
+func TestBestReplica(t *testing.T) {
+	master := strings.Repeat("0", idLen)
+	file := master + " 10.0.0.1:7000@17000, master - 0 0 1 connected 0-16383\n"
+	for i, flags := range []string{"slave", "myself,slave", "slave"} {
+		id := strings.Repeat(strconv.Itoa(1+i), idLen)
+		file += fmt.Sprintf("%s 10.0.0.1:%d@%d, %s %s 0 0 1 connected\n", id, 7001+i, 17001+i, flags, master)
+	}
+	s, err := load(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.Now, s.Offset = 10_000, 100
+	for _, c := range []struct {
+		lower, higher, heardAt int64 // the offsets of the replicas with a lower and a higher ID
+		want                   bool
+	}{
+		{99, 100, s.Now, true}, {100, 99, s.Now, false}, {99, 101, s.Now, false}, {99, 99, 0, false},
+	} {
+		lower, higher := s.Self.Master.Replicas[0], s.Self.Master.Replicas[2]
+		lower.Offset, higher.Offset = c.lower, c.higher
+		lower.dataReceived, higher.dataReceived = s.Now, c.heardAt
+		if err := s.CheckBestReplica(); (err == nil) != c.want {
+			t.Errorf("%+v: got %v", c, err)
+		}
+	}
+}

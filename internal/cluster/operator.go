@@ -230,6 +230,28 @@ func (s *State) Failover(mode FailoverMode) error {
 	return nil
 }
 
+// CheckBestReplica implements the option IFBEST of CLUSTER FAILOVER. It returns an error unless this replica has more
+// of its master's writes than all others, or as many and the lowest ID. It needs their current offsets, and sends them
+// its own, so if all replicas are asked again and again, exactly one accepts.
+func (s *State) CheckBestReplica() error {
+	const maxOffsetAge = 2000
+	if s.Self.Master == nil {
+		return nil // Failover explains it
+	}
+	s.broadcastPong(true)
+	for _, r := range s.Self.Master.Replicas {
+		winsTie := r.Offset == s.Offset && r.Offset != 0 && r.ID < s.Self.ID
+		switch {
+		case r == s.Self:
+		case s.Now-r.dataReceived > maxOffsetAge:
+			return refuse("The offset of the replica %s is not known yet", r.ID)
+		case r.Offset > s.Offset || winsTie:
+			return refuse("The replica %s is a better candidate", r.ID)
+		}
+	}
+	return nil
+}
+
 // Reset implements CLUSTER RESET: this node forgets all other nodes and all slots. A hard reset also replaces its ID
 // and clears its epochs. A replica loses its data.
 func (s *State) Reset(hard bool) {

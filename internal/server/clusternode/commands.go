@@ -211,11 +211,12 @@ func getKeysInSlot(c *command.Ctx) {
 
 func (m *Node) failover(c *command.Ctx) {
 	mode := cluster.FailoverCoordinated
+	ifBest := len(c.Args) == 4 && c.Is(3, "ifbest")
 	switch {
 	case len(c.Args) == 2:
-	case len(c.Args) == 3 && c.Is(2, "force"):
+	case (len(c.Args) == 3 || ifBest) && c.Is(2, "force"):
 		mode = cluster.FailoverForce
-	case len(c.Args) == 3 && c.Is(2, "takeover"):
+	case (len(c.Args) == 3 || ifBest) && c.Is(2, "takeover"):
 		mode = cluster.FailoverTakeover
 	case len(c.Args) == 5 && c.MustObey && c.Is(2, "force") && c.Is(3, "replicaid"):
 		mode = cluster.FailoverOnShutdown
@@ -229,6 +230,11 @@ func (m *Node) failover(c *command.Ctx) {
 	m.execute(c, func(s *cluster.State) error {
 		if mode == cluster.FailoverOnShutdown && string(c.Args[4]) != s.Self.ID {
 			return nil // the command is addressed to another replica
+		}
+		if ifBest {
+			if err := s.CheckBestReplica(); err != nil {
+				return err
+			}
 		}
 		return s.Failover(mode)
 	})

@@ -163,8 +163,9 @@ func clusterHelp(_ *Node, c *command.Ctx) {
 		"COUNTKEYSINSLOT <slot>", "Count the keys of a slot on this node.",
 		"DELSLOTS <slot> [<slot> ...]", "Make this node forget the owners of slots.",
 		"DELSLOTSRANGE <start slot> <end slot> [<start slot> <end slot> ...]", "The same for ranges of slots.",
-		"FAILOVER [FORCE|TAKEOVER]",
-		"Promote this replica. FORCE does not wait for its master; TAKEOVER also skips the election.",
+		"FAILOVER [FORCE|TAKEOVER [IFBEST]]",
+		"Promote this replica. FORCE does not wait for its master; TAKEOVER also skips the election. "+
+			"With IFBEST, it refuses if another replica has more of the master's writes.",
 		"FORGET <node-id>", "Remove a node from this node's view.",
 		"GETKEYSINSLOT <slot> <count>", "List some keys of a slot on this node.",
 		"GETSLOTMIGRATIONS", "List the atomic slot migrations.",
