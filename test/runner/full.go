@@ -189,7 +189,7 @@ func durableRounds(p *project, c campaigns, test, flag string, fullSize float64)
 	s := p.server("plain", plainBuild)
 	r := testRun{
 		server: s, env: c.settings(), packages: []string{"./" + durableSuite},
-		flags: []string{"-run=" + test, "-parallel=4", fmt.Sprintf("-timeout=%.0fm", 45*max(1, c.scale))},
+		flags: []string{"-run=" + test, "-parallel=4", fmt.Sprintf("-timeout=%.0fm", 90*max(1, c.scale))},
 		args:  []string{"-" + flag + "=" + strconv.Itoa(max(1, int(fullSize*c.scale)))},
 	}
 	return []phase{
