@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -52,10 +53,14 @@ func helm(t *testing.T) string {
 	return path
 }
 
-// template returns the output of "helm template" with the given values, which are in YAML.
+// template returns the output of "helm template" with the given values, which are in YAML. Unless they have the key
+// auth, they name Secrets.
 func template(t *testing.T, release, values string, options ...string) ([]byte, error) {
 	t.Helper()
 	args := append([]string{"template", release, "vermilion", "--namespace=shop", "--values=-"}, options...)
+	if !strings.Contains(values, "auth:") {
+		args = append(args, "--set=auth.existingSecret=passwords,auth.existingNodeSecret=node")
+	}
 	cmd := exec.Command(helm(t), args...)
 	cmd.Stdin = strings.NewReader(values)
 	var problems bytes.Buffer
@@ -67,7 +72,7 @@ func template(t *testing.T, release, values string, options ...string) ([]byte, 
 	return out, nil
 }
 
-// render returns the objects of a release by KIND/NAME.
+// render returns the objects of a release by KIND/NAME, without the checksum in the name of a job.
 func render(t *testing.T, release, values string, options ...string) map[string]object {
 	t.Helper()
 	out, err := template(t, release, values, options...)
@@ -75,6 +80,7 @@ func render(t *testing.T, release, values string, options ...string) map[string]
 		t.Fatal(err)
 	}
 	objects := map[string]object{}
+	checksum := regexp.MustCompile(`-(apply|shrink)-[0-9a-f]{8}$`)
 	for d := yaml.NewDecoder(bytes.NewReader(out)); ; {
 		var o object
 		if err := d.Decode(&o); errors.Is(err, io.EOF) {
@@ -82,7 +88,7 @@ func render(t *testing.T, release, values string, options ...string) map[string]
 		} else if err != nil {
 			t.Fatal(err)
 		}
-		objects[o.Kind+"/"+o.Metadata.Name] = o
+		objects[o.Kind+"/"+checksum.ReplaceAllString(o.Metadata.Name, "-$1")] = o
 	}
 }
 
@@ -92,6 +98,17 @@ func wantConfig(t *testing.T, values string, lines ...string) {
 	for _, line := range lines {
 		if !slices.Contains(strings.Split(text, "\n"), line) {
 			t.Errorf("with %s, redis.conf lacks %q:\n%s", values, line, text)
+		}
+	}
+}
+
+// wantText checks that the manifests contain some texts.
+func wantText(t *testing.T, values string, texts ...string) {
+	t.Helper()
+	out, err := template(t, "vermilion", values)
+	for _, text := range texts {
+		if !bytes.Contains(out, []byte(text)) {
+			t.Errorf("with %s, the manifests lack %q (%v)", values, text, err)
 		}
 	}
 }
@@ -131,13 +148,13 @@ func TestMaxmemory(t *testing.T) {
 		"1Gi": "688mb", "1.5Gi": "1054mb", "1048576Ki": "688mb", "1G": "637mb", "500M": "297mb", `"1e9"`: "637mb",
 		"1073741824": "688mb", "1073741824000m": "688mb", "1Ti": "748940mb", "null": "0",
 	} {
-		wantConfig(t, "resources: {limits: {memory: "+limit+"}}", "maxmemory "+want)
+		wantConfig(t, "resources: {requests: {memory: 1Mi}, limits: {memory: "+limit+"}}", "maxmemory "+want)
 	}
 }
 
 func TestConfig(t *testing.T) {
-	wantConfig(t, `config: {maxmemory: 2000000000, appendonly: no, notify-keyspace-events: "", save: [60 1, 5 100]}`,
-		"maxmemory 2000000000", "appendonly no", `notify-keyspace-events ""`, "save 60 1", "save 5 100")
+	wantConfig(t, `config: {maxmemory: 1000000000, appendonly: no, notify-keyspace-events: "", save: [60 1, 5 100]}`,
+		"maxmemory 1000000000", "appendonly no", `notify-keyspace-events ""`, "save 60 1", "save 5 100")
 }
 
 // With a factor of 0, a replica would take over however old its data is.
@@ -150,8 +167,8 @@ func TestClusterLimitsTheAgeOfReplicas(t *testing.T) {
 
 func TestNames(t *testing.T) {
 	const domain = ".vermilion-headless.shop.svc.example.org:6379"
-	wantConfig(t, "{mode: durable, clusterDomain: example.org}",
-		"raft-nodes vermilion-0"+domain+",vermilion-1"+domain+",vermilion-2"+domain)
+	wantText(t, "{mode: durable, clusterDomain: example.org}",
+		"- vermilion-0"+domain+",vermilion-1"+domain+",vermilion-2"+domain+"\n")
 
 	const values = "{mode: sentinel, backup: {enabled: true}}"
 	long := strings.Repeat("a", 50) + ".b"
@@ -169,7 +186,7 @@ func TestNames(t *testing.T) {
 func TestPasswordsAreOnlyInSecrets(t *testing.T) {
 	for _, mode := range []string{"standalone", "sentinel", "durable", "cluster"} {
 		out, err := template(t, "vermilion", `{mode: `+mode+`, backup: {enabled: true},
-			auth: {password: hunter2, aclUsers: {shop: {permissions: +get, password: hunter2}}}}`)
+			auth: {password: hunter2, existingNodeSecret: node, aclUsers: {shop: {permissions: +get, password: hunter2}}}}`)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -192,7 +209,7 @@ func TestGroupHasAJoinToken(t *testing.T) {
 
 // A pod of the previous revision must not give one user's password to another, and the Sentinels know the users too.
 func TestUserVariables(t *testing.T) {
-	const values = "{mode: sentinel, auth: {aclUsers: {shop: {permissions: +get}}}}"
+	const values = "{mode: sentinel, auth: {existingSecret: a, existingNodeSecret: b, aclUsers: {shop: {permissions: +get}}}}"
 	user := regexp.MustCompile(`user shop on >\S+`)
 	want := user.FindString(render(t, "vermilion", values)["ConfigMap/vermilion"].Data["auth.conf"])
 	after := render(t, "vermilion", values, "--set=auth.aclUsers.admin.permissions=+@all")
@@ -210,8 +227,8 @@ func TestChangesRestartTheServers(t *testing.T) {
 	}
 	before := annotations("auth.password=old")
 	for change, want := range map[string]bool{
-		"auth.password=new": true, "config.timeout=5": true, "auth.aclUsers.a.permissions=+get": true,
-		"backup.enabled=true": false,
+		"auth.password=new": true, "config.timeout=5": true, "auth.aclUsers.a.permissions=+get,auth.aclUsers.a.password=a": true,
+		"auth.revision=2": true, "backup.enabled=true": false, "diagnosticMode.enabled=true": false,
 	} {
 		if got := annotations(change) != before; got != want {
 			t.Errorf("%s restarts the servers: %v, want %v", change, got, want)
@@ -240,8 +257,10 @@ func TestStamps(t *testing.T) {
 		"image.tag=next":                   {false, false},
 		"config.timeout=5":                 {true, false},
 		"auth.password=new":                {false, true},
-		"auth.aclUsers.a.permissions=+get": {false, true},
-		"podAnnotations.a=b":               {false, true}, // because "helm template" cannot read the Secret
+		"auth.aclUsers.a.permissions=+get,auth.aclUsers.a.password=a": {false, true},
+		"auth.revision=2":                  {false, true},
+		"podAnnotations.a=b":               {false, false},
+		"replicaCount=5":                   {false, false},
 	} {
 		after := stamps(change)
 		if got := [2]bool{after[0] != before[0], after[1] != before[1]}; got != want {
@@ -250,12 +269,88 @@ func TestStamps(t *testing.T) {
 	}
 }
 
-func TestOnlyTheRolloutOfAGroupApplies(t *testing.T) {
-	for _, values := range []string{"mode: sentinel", "{mode: durable, updateStrategy: {type: OnDelete}}"} {
-		if _, ok := render(t, "vermilion", values)["Job/vermilion-apply"]; ok {
-			t.Errorf("with %s, there is a job", values)
+func TestOnlyTheRolloutOfAGroupAppliesFiles(t *testing.T) {
+	for _, values := range []string{"mode: cluster", "{mode: durable, updateStrategy: {type: OnDelete}}"} {
+		command := render(t, "vermilion", values)["Job/vermilion-apply"].Spec.Template.Spec.Containers[0].Command
+		if strings.Contains(fmt.Sprint(command), "chart-") {
+			t.Errorf("with %s, the job runs %q", values, command)
 		}
 	}
+}
+
+// Without access to a cluster, the chart gives the same manifests each time, or names the value that it needs.
+func TestRenderingIsDeterministic(t *testing.T) {
+	for _, mode := range []string{"standalone", "sentinel", "cluster", "durable", "durable, durable: {shards: 2}"} {
+		values := "{backup: {enabled: true}, mode: " + mode + "}"
+		first, err := template(t, "vermilion", values)
+		if second, _ := template(t, "vermilion", values); err != nil || !bytes.Equal(first, second) {
+			t.Errorf("with %s, two renderings differ (%v)", values, err)
+		}
+	}
+	for values, want := range map[string]string{
+		"auth: {enabled: false}":        "set auth.existingNodeSecret.",
+		"auth: {existingSecret: a}":     "set auth.existingNodeSecret.",
+		"auth: {existingNodeSecret: b}": "set auth.existingSecret.",
+		"auth: {password: a, existingNodeSecret: b, aclUsers: {shop: {permissions: +get}}}": "set auth.existingSecret.",
+	} {
+		if _, err := template(t, "vermilion", values); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want an error with %q", values, err, want)
+		}
+	}
+}
+
+// Each shard has its own objects, and a further one changes none of them.
+func TestShards(t *testing.T) {
+	one := render(t, "vermilion", "{mode: durable, durable: {shards: 1}, backup: {enabled: true}}")
+	two := render(t, "vermilion", "{mode: durable, durable: {shards: 2}, backup: {enabled: true}}")
+	for _, key := range []string{"StatefulSet/vermilion", "ConfigMap/vermilion", "Deployment/vermilion-backup"} {
+		if !reflect.DeepEqual(one[key], two[key]) {
+			t.Errorf("a second shard changes the %s", key)
+		}
+	}
+	for _, key := range []string{"StatefulSet/vermilion-s2", "PodDisruptionBudget/vermilion-s2"} {
+		if _, ok := two[key]; !ok {
+			t.Errorf("there is no %s", key)
+		}
+	}
+}
+
+func TestOpenShiftAssignsTheIDs(t *testing.T) {
+	ids := regexp.MustCompile(`"(runAsUser|runAsGroup|fsGroup)"`)
+	for option, want := range map[string]bool{
+		"--set=mode=sentinel": true, "--api-versions=security.openshift.io/v1": false,
+		"--set=global.compatibility.openshift.adaptSecurityContext=force": false,
+	} {
+		out, err := template(t, "vermilion", "{mode: sentinel, backup: {enabled: true}}", option)
+		if err != nil || ids.Match(out) != want {
+			t.Errorf("with %s, want fixed IDs: %v (%v)", option, want, err)
+		}
+	}
+}
+
+// Argo CD runs this job before it creates anything else.
+func TestFirstJobNeedsNothing(t *testing.T) {
+	out, err := template(t, "vermilion", "{mode: sentinel, tls: {enabled: true, existingSecret: a}}",
+		"--show-only=templates/jobs.yaml")
+	if err != nil || bytes.Contains(out, []byte("serviceAccountName")) || bytes.Count(out, []byte("optional: true")) != 2 {
+		t.Errorf("got %v:\n%s", err, out)
+	}
+}
+
+func TestNullValues(t *testing.T) {
+	render(t, "vermilion", `{mode: durable, config: null, podAnnotations: null, affinity: null, backup: {enabled: true},
+		jobs: {podAnnotations: null}, auth: {password: a, existingSecret: null, existingNodeSecret: b}}`)
+}
+
+func TestOptionalFields(t *testing.T) {
+	wantText(t, "service: {type: LoadBalancer, nodePort: 30001, loadBalancerSourceRanges: [10.0.0.0/8]}",
+		"nodePort: 30001", "- 10.0.0.0/8", "appProtocol: tcp")
+	wantText(t, `{persistence: {existingClaim: "{{ .Release.Name }}-old"}, extraContainers: [{name: shell}]}`,
+		`claimName: "vermilion-old"`, `{"name":"shell"}`)
+	wantText(t, `{auth: {existingSecret: "{{ .Release.Name }}-a", existingNodeSecret: "{{ .Release.Name }}-b"},
+		tls: {enabled: true, existingSecret: "{{ .Release.Namespace }}-c"}}`, `"vermilion-a"`, `"vermilion-b"`, `"shop-c"`)
+	wantText(t, "{mode: sentinel, sentinel: {masterName: orders}, backup: {enabled: true}}",
+		"--master-name=orders", "parallel-syncs orders", ":26379/orders", "name: vermilion-master")
 }
 
 func TestOnlyAnInstallationRestores(t *testing.T) {
@@ -275,7 +370,13 @@ func TestBadValues(t *testing.T) {
 		{"{mode: durable, replicaCount: 4}", "must be 3, 5 or 7"},
 		{"{mode: durable, persistence: {enabled: false}}", "needs persistence.enabled"},
 		{"resources: {limits: {memory: 1GB}}", "1GB"},
-		{"resources: {limits: {memory: 512m}}", "at least 96Mi"},
+		{"resources: {requests: {memory: 0}, limits: {memory: 512m}}", "at least 96Mi"},
+		{"resources: {limits: {memory: 256Mi}}", "more than the limit"},
+		{"config: {maxmemory: 4gb}", "would be killed"},
+		{"config: {maxmemory: 1Gi}", "units of redis.conf"},
+		{"durable: {shards: 2}", "needs the mode durable"},
+		{"service: {nodePort: 30001}", "needs the type NodePort or LoadBalancer"},
+		{"{mode: cluster, persistence: {existingClaim: a}}", "the mode standalone"},
 		{"config: {maxmemory-polcy: noeviction}", "config.maxmemory-polcy is not a parameter"},
 		{"config: {requirepass: x}", "the chart manages it"},
 		{"{mode: sentinel, config: {repl-rollback-protection: no}}", "the pods rely on it"},

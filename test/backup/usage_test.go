@@ -26,7 +26,7 @@ func TestSharedUsageErrors(t *testing.T) {
 		"backup completion nope":                                    "unknown command",
 		"migrate completion nope":                                   "unknown command",
 		"pod expand one":                                            "needs",
-		"pod appendonly":                                            "needs",
+		"pod shrink":                                                "needs",
 		"pod apply":                                                 "needs",
 		"pod sentinel --ready bad":                                  "needs",
 		"pod empty one":                                             "no operands",

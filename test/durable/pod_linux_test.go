@@ -37,6 +37,7 @@ func TestPodApply(t *testing.T) {
 		t.Helper()
 		g.AwaitHealthy(t)
 		args = append([]string{"apply", "--servers", strings.Join(servers, ",")}, args...)
+		args = append(args, "--mode=durable", "--shard-size=3")
 		cmd := oracle.ToolCommand(t, "redis-pod", args...)
 		cmd.Env = append(cmd.Environ(), "NODE_PASSWORD=secret")
 		output, err := cmd.CombinedOutput()
@@ -77,4 +78,61 @@ func TestPodApply(t *testing.T) {
 
 	apply(true, "chart-settings-1", "chart-users-1") // a rollback
 	check("0", "old", false)
+}
+
+// TestPodResize runs the jobs with which the Helm chart adds and removes shards.
+func TestPodResize(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "redis.conf")
+	const node = "user node on >secret ~* &* +@all\n"
+	writeFile(t, file, node+"user chart-settings-1 off\n")
+	options := steady
+	options.Args = []string{"--include", file}
+	c := grouptest.NewCluster(options)
+	groups := []*grouptest.Group{c.NewGroup(t), c.NewGroup(t)}
+	job := func(shards int, args ...string) (output string, err error) {
+		var servers []string
+		for _, g := range groups[:shards] {
+			for _, n := range g.Nodes {
+				servers = append(servers, n.Addr)
+			}
+		}
+		args = append(args, "--mode=durable", "--shard-size=3", "--timeout=1m", "--servers", strings.Join(servers, ","))
+		cmd := oracle.ToolCommand(t, "redis-pod", args...)
+		cmd.Env = append(cmd.Environ(), "NODE_PASSWORD=secret")
+		out, err := cmd.CombinedOutput()
+		return string(out), err
+	}
+	mustRun := func(shards int, args ...string) {
+		t.Helper()
+		if output, err := job(shards, append(args, "--shards")...); err != nil {
+			t.Fatalf("redis-pod %s: %v\n%s", args, err, output)
+		}
+		c.Shards = groups[:shards]
+	}
+	startAll(t, groups[0])
+	mustRun(1, "apply")
+	fill(t, c)
+
+	startAll(t, groups[1])
+	writeFile(t, file, node+"user chart-settings-2 off\ntimeout 2000\n")
+	mustRun(2, "apply", "chart-settings-2")
+	for _, g := range groups {
+		wantReply(t, g.AwaitLeader(t), "2000", "CONFIG", "GET", "timeout")
+		wantReply(t, g.AwaitLeader(t), "raft_slots:8192", "INFO", "raft")
+	}
+
+	if output, err := job(1, "shrink"); err == nil || !strings.Contains(output, "set durable.shards to 1") {
+		t.Errorf("the way back to a single group ends with %v:\n%s", err, output)
+	}
+	groups[0].Must(t, "CONFIG", "SET", "maxmemory", "1kb")
+	if output, err := job(1, "shrink", "--shards"); err == nil || !strings.Contains(output, "jobs.allowEviction") {
+		t.Errorf("a removal without the memory ends with %v:\n%s", err, output)
+	}
+	groups[0].Must(t, "CONFIG", "SET", "maxmemory", "0")
+	mustRun(1, "shrink")
+	killAll(t, groups[1].Nodes)
+	mustRun(1, "apply")
+	wantFilled(t, c)
+	awaitCheck(t, "", groups[0].Nodes[0])
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/x509"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,22 +17,31 @@ import (
 // TestBackupWithTLS backs up a release that has TLS and an ACL user across a rolling restart, uninstalls it, and
 // installs another release from the backup.
 func TestBackupWithTLS(t *testing.T) {
-	inEveryMode(t, func(t *testing.T, r *release) {
-		restored := *r
-		restored.name = "vermilion-restored"
+	inEveryMode(t, checkBackup)
+}
 
-		var d dataset
-		r.install(r.secure(), "--set=backup.enabled=true")
-		r.fill(&d)
-		r.checkSecurity()
-		r.changeSettings(&d)
-		r.awaitBackup()
-		r.must("helm", "uninstall", r.name, "--namespace", r.namespace, "--wait")
-
-		restored.install(restored.secure(), "--set=restore.enabled=true,restore.existingClaim="+r.name+"-backup")
-		restored.check(&d, "installation from the backup")
-		restored.checkSecurity()
+func TestBackupWithShards(t *testing.T) {
+	inModes(t, []string{"durable"}, func(t *testing.T, r *release) {
+		r.values = append(r.values, r.setShards(2))
+		checkBackup(t, r)
 	})
+}
+
+func checkBackup(_ *testing.T, r *release) {
+	restored := *r
+	restored.name, restored.values = "vermilion-restored", slices.Clone(r.values)
+
+	var d dataset
+	r.install(r.secure(), "--set=backup.enabled=true")
+	r.fill(&d)
+	r.checkSecurity()
+	r.changeSettings(&d)
+	r.awaitBackup()
+	r.must("helm", "uninstall", r.name, "--namespace", r.namespace, "--wait")
+
+	restored.install(restored.secure(), "--set=restore.enabled=true,restore.existingClaim="+r.name+"-backup")
+	restored.check(&d, "installation from the backup")
+	restored.checkSecurity()
 }
 
 // secure creates a certificate for the release, and returns the values for TLS and for the user "shop".

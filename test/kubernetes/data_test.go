@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -19,7 +20,7 @@ func init() { logging.Disable() } // the clients would log every restart of a po
 // client connects as an application does.
 func (r *release) client(user, password string) redis.UniversalClient {
 	options := &redis.UniversalOptions{
-		Addrs: []string{r.host("") + ":6379"}, IsClusterMode: r.mode == "cluster",
+		Addrs: []string{cmp.Or(r.seed, r.host("")) + ":6379"}, IsClusterMode: r.mode == "cluster" || r.shards,
 		Username: user, Password: password, TLSConfig: r.tls, DialTimeout: time.Second, DialerRetries: 1,
 	}
 	if r.mode == "sentinel" {
@@ -44,7 +45,7 @@ func (r *release) ask(pod, password string, command ...any) *redis.Cmd {
 // A dataset is the keys whose writes were acknowledged. The value of each key is its name.
 type dataset struct {
 	keys     []string
-	attempts int
+	attempts int // including those that have failed
 }
 
 func (d *dataset) write(ctx context.Context, client redis.UniversalClient) error {

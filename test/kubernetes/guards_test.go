@@ -17,7 +17,7 @@ func TestGuards(t *testing.T) {
 
 		r.survive(&d, "new password in the Secret", func() {
 			r.kubectl("patch", "secret", "own", `--patch={"stringData": {"password": "new"}}`)
-			r.helm("upgrade")
+			r.helm("upgrade", "--set=auth.revision=2")
 			r.password = "new"
 		}, "new")
 		r.checkRefused("old")

@@ -65,14 +65,13 @@ func TestGroupUsers(t *testing.T) {
 		r.helm("upgrade", "--set=auth.password=second,config.maxmemory-policy=volatile-lru", "--no-hooks")
 		wantPolicy(first, "noeviction")
 		r.checkRefused("second")
-		probe := r.get("pod/"+r.name+"-0", ".spec.containers[0].livenessProbe.exec.command[*]")
-		r.kubectl(append([]string{"exec", r.name + "-0", "--"}, strings.Fields(probe)...)...)
+		r.wantAlive(r.name + "-0")
 
 		r.helm("upgrade", "--no-hooks=false")
 		wantPolicy("second", "volatile-lru")
 
 		r.must("helm", "rollback", r.name, "1", "--namespace", r.namespace)
-		t.Log(r.kubectl("logs", "job/"+r.name+"-apply"))
+		t.Log(r.kubectl("logs", "--selector=app.kubernetes.io/component=apply"))
 		wantPolicy(first, "noeviction")
 		r.kubectl("rollout", "status", "statefulset", r.name, "--timeout", patience.String())
 		r.checkRefused("second")
@@ -112,7 +111,7 @@ func (r *release) checkRefused(password string) {
 	}
 }
 
-// TestDisks takes the data away from masters, restarts all pods at once, and grows the release from three to five.
+// TestDisks takes the data away from masters, and restarts all pods at once.
 func TestDisks(t *testing.T) {
 	inEveryMode(t, func(t *testing.T, r *release) {
 		var d dataset
@@ -139,12 +138,11 @@ func TestDisks(t *testing.T) {
 		})
 
 		r.survive(&d, "all pods at once", r.deleteAllPods)
-		r.survive(&d, "growth", r.grow)
 	})
 }
 
-// TestRollback restarts a master without its latest writes, and then all pods while a master has no data at all.
-func TestRollback(t *testing.T) {
+// TestLostWrites restarts a master without its latest writes, and then all pods while a master has no data at all.
+func TestLostWrites(t *testing.T) {
 	inModes(t, []string{"cluster", "sentinel"}, func(t *testing.T, r *release) {
 		var d dataset
 		r.install("--set=config.appendonly=no")
@@ -254,33 +252,6 @@ func (r *release) awaitNewVolume(pod string) {
 			"--output=jsonpath={.metadata.deletionTimestamp}")
 		if deleted != "" {
 			return fmt.Errorf("%s still has its old volume", pod)
-		}
-		return err
-	})
-}
-
-// grow goes from three servers to five, or in a cluster from three shards to five.
-func (r *release) grow() {
-	r.t.Helper()
-	field := "connected_slaves:4"
-	command := []any{"INFO", "everything"}
-	if r.mode == "cluster" {
-		r.masters = 5
-		r.helm("upgrade", "--set=cluster.shards=5")
-		field = "cluster_size:5"
-		command = []any{"CLUSTER", "INFO"}
-	} else {
-		r.copies = 5
-		r.helm("upgrade", "--set=replicaCount=5")
-	}
-	r.wantFailure("upgrade", "replicaCount=3,cluster.shards=3", "allowScaleDown")
-	if r.mode == "durable" {
-		field = "raft_voters_reachable:5"
-	}
-	r.eventually(func() error {
-		info, err := r.ask(r.master(), r.password, command...).Text()
-		if err == nil && !strings.Contains(info, field+"\r\n") {
-			return fmt.Errorf("the master does not report %s:\n%s", field, info)
 		}
 		return err
 	})

@@ -35,7 +35,9 @@ type release struct {
 	namespace, name string
 	mode            string
 	masters, copies int      // the number of servers is their product
+	shards          bool     // the mode is durable, with durable.shards
 	values          []string // flags of helm
+	seed            string   // the host that clients connect to, unless that is the release's Service
 	password        string   // of the default user
 	tls             *tls.Config
 }
@@ -135,7 +137,13 @@ func (r *release) helm(command string, values ...string) {
 	r.values = append(r.values, values...)
 	args := []string{command, r.name, chart, "--namespace", r.namespace, "--wait", "--timeout", patience.String()}
 	r.must("helm", append(args, r.values...)...)
-	r.eventually(func() error { // kube-proxy learns of a ready pod a moment after Helm
+	r.awaitService()
+}
+
+// awaitService is needed because kube-proxy learns of a ready pod a moment after Helm.
+func (r *release) awaitService() {
+	r.t.Helper()
+	r.eventually(func() error {
 		conn, err := net.Dial("tcp", r.host("")+":6379")
 		if err != nil {
 			return err
@@ -159,7 +167,11 @@ func (r *release) host(suffix string) string {
 func (r *release) servers() []string {
 	var pods []string
 	for i := range r.masters * r.copies {
-		pods = append(pods, fmt.Sprint(r.name, "-", i))
+		if r.shards && i >= r.copies {
+			pods = append(pods, fmt.Sprint(r.name, "-s", i/r.copies+1, "-", i%r.copies))
+		} else {
+			pods = append(pods, fmt.Sprint(r.name, "-", i))
+		}
 	}
 	return pods
 }
@@ -181,4 +193,10 @@ func (r *release) eventually(check func() error) {
 		}
 		time.Sleep(time.Second)
 	}
+}
+
+// setShards makes the release a durable cluster with a number of shards, and returns the value for that.
+func (r *release) setShards(n int) string {
+	r.shards, r.masters = true, n
+	return fmt.Sprint("--set=durable.shards=", n)
 }

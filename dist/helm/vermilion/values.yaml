@@ -7,15 +7,19 @@
 # The mode of a release cannot be changed.
 mode: standalone
 
-# The number of servers in the modes sentinel and durable.
+# The number of servers in the mode sentinel, and in each Raft group.
 replicaCount: 3
-# The chart refuses to reduce the number of servers unless this is set. Prepare the servers first.
-allowScaleDown: false
 updateStrategy:
   # With OnDelete, an upgrade restarts no server, and a pod gets the new values when you delete it.
   type: RollingUpdate
 
+durable:
+  # 0 is a single Raft group, for any client. From 1 on, that many groups form a durable cluster, for cluster clients.
+  # The number can then go up and down, but not back to 0.
+  shards: 0
+
 sentinel:
+  masterName: mymaster
   # The number of Sentinels. A majority of them is the quorum.
   replicaCount: 3
   downAfterMilliseconds: 5000
@@ -30,9 +34,13 @@ sentinel:
       memory: 128Mi
     limits:
       memory: 128Mi
+  # The service NAME-master, for clients that do not know Sentinel. It takes the same values as "service".
+  masterService:
+    type: ClusterIP
+    port: 6379
 
 cluster:
-  # The number of masters. New ones get their share of the slots.
+  # The number of masters. The slots follow when it changes.
   shards: 3
   # Cannot be changed later.
   replicasPerShard: 1
@@ -46,6 +54,10 @@ commonAnnotations: {}
 global:
   imageRegistry: ""
   imagePullSecrets: []
+  compatibility:
+    openshift:
+      # Leaves the user and group IDs to OpenShift: "auto" if the cluster has its API, "force" or "disabled".
+      adaptSecurityContext: auto
 
 image:
   registry: ""
@@ -58,13 +70,17 @@ image:
   # Names of Secrets.
   pullSecrets: []
 
+# The names of your own Secrets and claims may be templates, such as "{{ .Release.Name }}-passwords".
 auth:
   enabled: true
-  # The password of the user "default". If it is empty, one is generated at the installation, and then kept.
+  # The password of the user "default". If it is empty, one is generated at the installation, and then kept. That needs
+  # access to the cluster, so "helm template" and Argo CD need existingSecret and existingNodeSecret.
   password: ""
   # A Secret of your own that has the password.
   existingSecret: ""
   existingSecretPasswordKey: password
+  # Any text. Change it after you have changed a password in your Secret, so that the servers get that.
+  revision: ""
   # Further users. The password is the key passwordKey (by default, the user's name) of existingSecret, or else it is
   # given here or generated.
   #   shop:
@@ -73,8 +89,9 @@ auth:
   #     passwordKey: ""
   aclUsers: {}
   # The pods log in to each other as the user "node", whose password must never change. It is generated, unless you name
-  # a Secret that has it under the key "password". The mode durable needs at least 32 random characters.
+  # a Secret that has it. The mode durable needs at least 32 random characters.
   existingNodeSecret: ""
+  existingNodeSecretKey: password
 
 tls:
   enabled: false
@@ -90,10 +107,15 @@ tls:
 # By default, maxmemory follows from the memory limit.
 config: {}
 
-# The job that gives a Raft group its new users and settings after an upgrade or a rollback.
-apply:
-  # How long it waits for a pod that has them and has caught up with the group.
+# The jobs that run before and after an upgrade or a rollback. They move slots, remove nodes from Raft groups, and give
+# the groups their new users and settings.
+jobs:
+  # How long one waits for the servers. The time in which it moves data does not count.
   timeoutSeconds: 240
+  # Removes shards even if the others lack the memory for their keys, and have to evict some.
+  allowEviction: false
+  # Added to podAnnotations, also for the restore.
+  podAnnotations: {}
   resources:
     requests:
       cpu: 10m
@@ -111,6 +133,8 @@ resources:
 persistence:
   # Without a volume, a pod loses its data when it is deleted.
   enabled: true
+  # A claim of your own, in the mode standalone.
+  existingClaim: ""
   # "" is the default class, and "-" is none.
   storageClass: ""
   # Leave room for the data files, for their rewrite, and in the modes sentinel and cluster for kept copies: up to
@@ -168,6 +192,8 @@ service:
   type: ClusterIP
   port: 6379
   annotations: {}
+  # Further fields of a Service may be set: nodePort, clusterIP, externalTrafficPolicy, ipFamilyPolicy, loadBalancerClass
+  # and loadBalancerSourceRanges.
 
 networkPolicy:
   enabled: true
@@ -221,6 +247,9 @@ podAnnotations: {}
 extraEnvVars: []
 extraVolumes: []
 extraVolumeMounts: []
+# Further containers in the servers' pods. They can mount the volume "data".
+extraContainers: []
+extraInitContainers: []
 # Leaves time for the last save.
 terminationGracePeriodSeconds: 120
 
@@ -244,11 +273,14 @@ containerSecurityContext:
   capabilities:
     drop: [ALL]
 
-# The timing of the probes. The startup probe allows an hour for loading the data.
-startupProbe:
-  periodSeconds: 2
-  timeoutSeconds: 5
-  failureThreshold: 1800
+# Keeps servers from starting, so that you can work on their files. It restarts no pod, and takes effect when a pod's
+# container starts the next time.
+diagnosticMode:
+  enabled: false
+  # The names of the pods. Empty means all servers.
+  pods: []
+
+# The timing of the probes. Only a process that is frozen fails the liveness probe.
 readinessProbe:
   periodSeconds: 2
   timeoutSeconds: 5

@@ -6,62 +6,30 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"vermilion/internal/tools/remote"
 )
 
 // clusterNode keeps a node of a cluster. Consecutive pods form a shard.
 //
 // The cluster handles ordinary failures by itself. A pod acts only for a master that lacks slots, which is how every
-// server with an empty volume starts. Each call of tend derives the pod's standing from the server's reply and
-// two marks on the volume, and takes at most one step, so a pod may be killed at any point. standingOf, survey.plan and
-// succession decide, without I/O or a clock; the methods of clusterNode observe and execute.
-//
-//	joining ──becomes a replica, or takes free or lost slots──▶ placed ──an operator moves all slots away──▶ drained
-//	   └──imports a first batch──▶ filling ──has its share────────┘
+// server with an empty volume starts. Each call of tend takes at most one step, so a pod may be killed at any point.
+// survey.plan decides, without I/O or a clock; the methods of clusterNode observe and execute.
 //
 // There is one case in which a pod causes a failover. A server that has lost its volume starts with a new node ID. Only
 // the pods can tell that it succeeds the old node, and that there is thus no point in waiting for that one. The pod
-// then promotes the old node's best replica, and becomes a replica of it.
+// then tells the old node's replicas, of which the one with the most data takes over, and becomes a replica of it.
 type clusterNode struct {
 	*pod
+	passive    // with shutdown-on-sigterm failover, a master hands over by itself
 	succession succession
 }
 
-// standing is how far a server has come in finding its place in the cluster.
-type standing int
-
-const (
-	joining standing = iota // a master without slots, which looks for a master to copy or for slots
-	filling                 // the master of a new shard, which imports slots until it has its share
-	placed                  // a replica, or a master with slots; it is left alone
-	drained                 // like joining, but it imports no slots, because its shard is being removed
-)
-
-// standingOf returns the standing of a server. hasSynced and isFilling tell whether its volume has syncedMark and
-// fillingMark. Only they distinguish a new shard from one that an operator has made smaller.
-func standingOf(self *remote.Node, share int, hasSynced, isFilling bool) standing {
-	slots := self.NumSlots()
-	switch {
-	case !self.Is("master"):
-		return placed
-	case slots == 0 && hasSynced && !isFilling:
-		return drained
-	case slots == 0:
-		return joining
-	case slots < share && isFilling:
-		return filling
-	}
-	return placed
-}
-
-// electionTime is how long a replica that was asked to take over is left alone.
+// electionTime is how long a replica that has agreed to take over is left alone.
 const electionTime = 5 * time.Second
 
-// succession paces the requests to a replica to take over from a master that has lost its volume.
+// succession paces the requests to take over from a master that has lost its volume.
 type succession struct {
-	began time.Time // since when there has been a replica to promote; zero if there is none
-	asked time.Time // when one was last asked
+	began    time.Time // since when there have been replicas to ask; zero if there are none
+	accepted time.Time // when one has last agreed
 }
 
 // next returns the option of the CLUSTER FAILOVER to send now, or "" if that would disturb an election.
@@ -69,11 +37,10 @@ func (s *succession) next(now time.Time) string {
 	if s.began.IsZero() {
 		s.began = now
 	}
-	if now.Sub(s.asked) < electionTime {
+	switch {
+	case now.Sub(s.accepted) < electionTime:
 		return ""
-	}
-	s.asked = now
-	if now.Sub(s.began) < patience {
+	case now.Sub(s.began) < patience:
 		return "FORCE"
 	}
 	return "TAKEOVER" // most masters are gone, so there can be no election
@@ -119,26 +86,16 @@ func (c *clusterNode) tend() error {
 	if err := checkSynced(me.info); err != nil {
 		return err
 	}
-	state := standingOf(me.self, c.share(), c.hasMark(syncedMark), c.hasMark(fillingMark))
-	if state != joining {
-		if err := c.setMark(syncedMark); err != nil {
+	if me.self.Is("master") && len(me.self.Slots) == 0 {
+		if err := c.join(); err != nil {
 			return err
 		}
-	}
-	if state != placed {
-		return c.join(state)
-	}
-	if err := c.remove(fillingMark); err != nil {
-		return err
 	}
 	if me.info["cluster_state"] != "ok" {
 		return errors.New("the cluster is down")
 	}
 	return nil
 }
-
-// share returns the least number of slots that each shard has in a balanced cluster.
-func (c *clusterNode) share() int { return numSlots / (len(c.servers) / c.shardSize) }
 
 func (c *clusterNode) survey() *survey {
 	return &survey{views: askAll(c.servers, c.ask), me: slices.Index(c.servers, c.self), shardSize: c.shardSize}
@@ -156,47 +113,37 @@ func (c *clusterNode) forgetGone(me *view) error {
 	return nil
 }
 
-// join takes the next step to give this master a place in the cluster. It returns why the pod is not ready.
-func (c *clusterNode) join(state standing) error {
+// join takes the next step to give this master a place in the cluster. It returns why the pod is not ready, or nil.
+func (c *clusterNode) join() error {
 	p := c.survey().plan()
-	if p.heir == nil {
-		c.succession.began = time.Time{}
-	}
 	var err error
-	switch {
-	case p.heir != nil:
-		if option := c.succession.next(time.Now()); option != "" {
-			err = c.run(step{p.heir.addr, [][]string{{"CLUSTER", "FAILOVER", option}}})
-		}
-	case p.imports && state == drained:
-		return nil
-	case p.imports:
-		err = c.importSlots(p.step)
-	case p.commands != nil:
+	if p.heirs != nil {
+		err = c.askToTakeOver(p.heirs)
+	} else {
+		c.succession = succession{}
+	}
+	if p.commands != nil {
 		err = c.run(p.step)
 	}
-	if err != nil {
+	switch {
+	case err != nil:
 		return fmt.Errorf("%s: %w", p.reason, err)
+	case p.reason != "":
+		return errors.New(p.reason)
 	}
-	return errors.New(p.reason)
+	return nil
 }
 
-// importSlots starts a migration to this master. It first copies the functions, which a migration leaves behind.
-func (c *clusterNode) importSlots(migration step) error {
-	if !c.hasMark(fillingMark) {
-		functions, err := c.client.call(migration.addr, "FUNCTION", "DUMP")
-		if err != nil {
-			return err
-		}
-		if _, err := c.client.call(c.local(), "FUNCTION", "RESTORE", functions.Str, "REPLACE"); err != nil {
-			return err
-		}
-		if err := c.setMark(fillingMark); err != nil {
-			return err
+func (c *clusterNode) askToTakeOver(replicas []string) (err error) {
+	option := c.succession.next(time.Now())
+	if option == "" {
+		return nil
+	}
+	for _, addr := range replicas {
+		if err = c.run(step{addr, [][]string{{"CLUSTER", "FAILOVER", option, "IFBEST"}}}); err == nil {
+			c.succession.accepted = time.Now()
+			break
 		}
 	}
-	return c.run(migration)
+	return err
 }
-
-// leave has nothing to do: with shutdown-on-sigterm failover, a master hands over by itself.
-func (c *clusterNode) leave(time.Duration) error { return nil }

@@ -36,8 +36,11 @@ func surveyOf(t *testing.T, me, pods int, nodes ...string) *survey {
 }
 
 func (p plan) String() string {
-	if p.heir != nil {
-		return "promote " + p.heir.addr
+	if p.heirs != nil {
+		return fmt.Sprint("ask ", p.heirs)
+	}
+	if p.reason == "" {
+		return "ready"
 	}
 	return strings.ReplaceAll(fmt.Sprintf("%s%v", p.addr, p.commands), "CLUSTER ", "")
 }
@@ -54,20 +57,15 @@ func TestPlan(t *testing.T) {
 		want     string
 	}{
 		"creation":          {2, 4, []string{blank(0), blank(1), blank(2), blank(3)}, "p2:1[[ADDSLOTSRANGE 8192 16383]]"},
-		"second of a shard": {3, 4, []string{blank(0), blank(1), blank(2), blank(3)}, wait},
+		"second of a shard": {3, 4, []string{blank(0), blank(1), blank(2), blank(3)}, "p3:1[[REPLICATE 2]]"},
 		"a pod is silent":   {0, 4, []string{blank(0), blank(1), blank(3)}, wait},
 		"new replica":       {0, 4, withOther(blank(0), "1 1 master - 0-8191"), "p0:1[[REPLICATE 1]]"},
-		"lost master":       {0, 4, withOther(blank(0), dead, "1 1 slave old"), "promote p1:1"},
-		"loading replica":   {0, 4, withOther(blank(0), dead, "1 1 slave,no-data,loading old"), "promote p1:1"},
+		"lost master":       {0, 4, withOther(blank(0), dead, "1 1 slave old"), "ask [p1:1]"},
+		"loading replica":   {0, 4, withOther(blank(0), dead, "1 1 slave,no-data,loading old"), wait},
 		"silent replica":    {0, 4, withOther(blank(0), dead, "x 1 slave,fail old"), wait},
 		"lost shard": {0, 4, withOther(blank(0), dead, "1 1 slave,no-data old"),
 			"p0:1[[BUMPEPOCH] [DELSLOTSRANGE 0 99 101 8191] [ADDSLOTSRANGE 0 99 101 8191]]"},
-		"new shard": {4, 6, withOther("0 0 master - 0-8191", "1 1 slave 0", blank(4), blank(5)),
-			"p0:1[[MIGRATESLOTS SLOTSRANGE 7168 8191 NODE 4]]"},
-		"last batch": {4, 6, []string{
-			"0 0 master - 0-5460", "1 1 slave 0", "2 2 master - 10920-16382 16383", "3 3 slave 2",
-			"4 4 master - 5461-10919", "5 5 slave 4",
-		}, "p2:1[[MIGRATESLOTS SLOTSRANGE 16382 16383 NODE 4]]"},
+		"new shard": {4, 6, withOther("0 0 master - 0-8191", "1 1 slave 0", blank(4), "5 5 slave 4"), "ready"},
 	} {
 		if got := surveyOf(t, c.me, c.pods, c.nodes...).plan(); got.String() != c.want {
 			t.Errorf("%s: got %s (%s), want %s", name, got, got.reason, c.want)
@@ -105,35 +103,17 @@ func TestViewOfAnotherPod(t *testing.T) {
 	}
 }
 
-func TestStanding(t *testing.T) {
-	const share = 100
-	for _, c := range []struct {
-		node                 string
-		hasSynced, isFilling bool
-		want                 standing
-	}{
-		{"master -", false, false, joining},
-		{"master -", true, true, joining},
-		{"master -", true, false, drained},
-		{"master - 0-98", false, true, filling},
-		{"master - 0-98", true, true, filling},
-		{"master - 0-99", true, true, placed},
-		{"master - 0-98", true, false, placed},
-		{"slave 1", false, true, placed},
-	} {
-		self := surveyOf(t, 0, 2, "0 0 "+c.node).views[0].self
-		if got := standingOf(self, share, c.hasSynced, c.isFilling); got != c.want {
-			t.Errorf("%+v: got %d", c, got)
-		}
-	}
-}
-
 // A replica takes over without votes only after elections have had their time.
 func TestSuccession(t *testing.T) {
 	var s succession
 	var got []string
 	for _, elapsed := range []time.Duration{0, electionTime - 1, electionTime, patience, patience + 1} {
-		got = append(got, s.next(time.Unix(0, 0).Add(elapsed)))
+		now := time.Unix(0, 0).Add(elapsed)
+		option := s.next(now)
+		if option != "" {
+			s.accepted = now
+		}
+		got = append(got, option)
 	}
 	if want := []string{"FORCE", "", "FORCE", "TAKEOVER", ""}; !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)

@@ -13,7 +13,7 @@
 // only when its volume is empty, because the server then does not know of the others.
 //
 // The servers have no configuration file that they could rewrite, and a Sentinel's file is generated again at each
-// start. Changed settings therefore take effect with the next restart. The users and settings of a Raft group are the
-// exception, because no restart may change them. After an upgrade or a rollback, a job runs "redis-pod apply", which
-// sends RAFT APPLY to a node that has the new files.
+// start. Changed settings therefore take effect with the next restart. What no restart may change is left to two jobs.
+// Before an upgrade or a rollback, "redis-pod shrink" moves the slots and the votes away from the pods that will be
+// removed. Afterwards, "redis-pod apply" gives new shards their slots, and Raft groups their users and settings.
 package pod

@@ -50,7 +50,10 @@ func (p *pod) checkEmpty() error {
 		if err != nil {
 			return err
 		}
-		if remote.ParseInfo(v.Str)["cluster_state"] != "ok" {
+		cluster := remote.ParseInfo(v.Str)
+		isMoving := cluster.Int("cluster_slot_migration_active_tasks") > 0
+		lacksShards := p.hasShards && number(cluster["cluster_size"]) < len(p.shards())
+		if cluster["cluster_state"] != "ok" || isMoving || lacksShards {
 			return fmt.Errorf("the cluster of %s is not complete yet", addr)
 		}
 	}

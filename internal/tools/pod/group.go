@@ -1,8 +1,10 @@
 package pod
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -10,29 +12,39 @@ import (
 // including the handover and the readiness probe.
 type groupNode struct {
 	*pod
-	served bool // since this start
+	passive
 }
 
-func (g *groupNode) prepare(args []string, _ time.Duration) ([]string, error) { return args, nil }
-
-func (g *groupNode) leave(time.Duration) error { return nil }
+// prepare lets a pod start empty that was removed, and is wanted again.
+func (g *groupNode) prepare(args []string, _ time.Duration) ([]string, error) {
+	if g.hasShards && g.self == g.servers[0] { // the chart puts these pods on different machines
+		args = append(slices.Clip(args), "--raft-prefer-leader", "yes")
+	}
+	if !g.hasMark(removedMark) {
+		return args, nil
+	}
+	if err := g.retireDir("raft", "removed"); err != nil {
+		return nil, err
+	}
+	return args, g.remove(syncedMark, removedMark)
+}
 
 func (g *groupNode) tend() error {
-	if g.served {
-		return nil
-	}
 	own, err := g.client.info(g.local(), "raft")
 	switch {
 	case err != nil:
 		return err
+	case own["raft_role"] == "removed" || own["raft_shard_state"] == "left":
+		if err := g.setMark(removedMark); err != nil {
+			return err
+		}
+		return errors.New("the server has been removed; if the pod is deleted and returns, it joins without its data")
 	case own["raft_ready"] == "1":
-		err := g.setMark(syncedMark)
-		g.served = err == nil
-		return err
-	case g.hasMark(syncedMark) || own["raft_role"] != "joining": // it is a member, or was removed on purpose
-		return fmt.Errorf("the server has the role %s, and does not serve yet", own["raft_role"])
+		return g.setMark(syncedMark)
+	case g.hasMark(syncedMark) || own["raft_role"] != "joining": // it is a member
+		return fmt.Errorf("the server has the role %s, and does not serve", own["raft_role"])
 	}
-	leader, err := g.findLeader(g.others(g.servers))
+	leader, _, err := g.findLeader(g.others(g.servers))
 	if err != nil {
 		return err
 	}
@@ -43,15 +55,19 @@ func (g *groupNode) tend() error {
 	return errors.New("the leader has added this node to the group")
 }
 
-// findLeader returns the one of the addresses whose server leads the group.
-func (p *pod) findLeader(addrs []string) (string, error) {
+// findLeader returns the address and the INFO of the leader that one of some nodes names.
+func (p *pod) findLeader(addrs []string) (leader string, info fields, err error) {
 	problems := []error{errors.New("found no leader of the group")}
 	for _, addr := range addrs {
-		f, err := p.client.info(addr, "raft")
-		if f["raft_is_leader"] == "1" {
-			return addr, nil
+		info, err = p.client.info(addr, "raft")
+		leader = cmp.Or(info["raft_leader"], addr)
+		if leader != addr {
+			info, err = p.client.info(leader, "raft")
+		}
+		if info["raft_is_leader"] == "1" {
+			return leader, info, nil
 		}
 		problems = append(problems, err)
 	}
-	return "", errors.Join(problems...)
+	return "", nil, errors.Join(problems...)
 }

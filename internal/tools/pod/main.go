@@ -20,6 +20,8 @@ var commands = []struct {
 	use, summary string
 	run          func(p *pod, args []string) error
 }{
+	{"standalone [options] -- ARGUMENT...", "Run a single server",
+		func(p *pod, args []string) error { return p.supervise(passive{}, args) }},
 	{"replication [options] -- ARGUMENT...", "Run a master or a replica, as the Sentinels decide",
 		func(p *pod, args []string) error { return p.supervise(&replicated{pod: p}, args) }},
 	{"sentinel [options] FILE", "Run a Sentinel; the argument is the file with its settings", runSentinel},
@@ -28,10 +30,10 @@ var commands = []struct {
 	{"group [options] -- ARGUMENT...", "Run a node of a Raft group",
 		func(p *pod, args []string) error { return p.supervise(&groupNode{pod: p}, args) }},
 	{"expand FROM TO", "Copy the first file to the second, with the environment variables in place of ${NAME}", expand},
-	{"appendonly [options] yes|no DIRECTORY FILE",
-		"Prepare for a start with the given appendonly, appenddirname and dbfilename", prepareAppendOnly},
+	{"accept [options]", "Let this pod start although its volume was written with other values", acceptLayout},
 	{"empty [options]", "Wait until all servers are up, and fail if one has keys", awaitEmpty},
-	{"apply [options] STAMP...", "Give a Raft group the files with these stamps, once a node has them", apply},
+	{"shrink [options]", "Prepare for the removal of all servers other than --servers", shrink},
+	{"apply [options] [STAMP...]", "Give the servers their slots, and Raft groups the files with these stamps", apply},
 }
 
 // pod holds the options. Addresses have the form host:port.
@@ -42,10 +44,17 @@ type pod struct {
 	sentinels  []string
 	masterName string
 	shardSize  int
+	mode       string // as in the chart's values
+	hasShards  bool   // the mode is cluster, or durable with durable.shards
+	service    string // the headless service of the servers
 	dir        string
-	readyAddr  string
+	configDir  string
+	mayEvict   bool
+	retire     string
 	timeout    time.Duration
 	client     client
+
+	readyAddr, metricsAddr, forwardAddr string
 
 	stdout, stderr io.Writer
 	log            *slog.Logger
@@ -71,9 +80,17 @@ func (p *pod) defineFlags(f *pflag.FlagSet) {
 	f.StringSliceVar(&p.servers, "servers", nil, "the `HOST:PORT,...` of all servers")
 	f.StringSliceVar(&p.sentinels, "sentinels", nil, "the `HOST:PORT,...` of all Sentinels")
 	f.StringVar(&p.masterName, "master-name", "mymaster", "the `NAME` of the master for the Sentinels")
-	f.IntVar(&p.shardSize, "shard-size", 1, "the `NUMBER` of consecutive servers that form a shard of a cluster")
+	f.IntVar(&p.shardSize, "shard-size", 1, "the `NUMBER` of consecutive servers that form a shard")
+	f.StringVar(&p.mode, "mode", "", "the chart's `MODE`: sentinel, durable or cluster")
+	f.BoolVar(&p.hasShards, "shards", false, "the servers form a cluster")
+	f.BoolVar(&p.mayEvict, "allow-eviction", false, "remove shards even if the others lack the memory for their keys")
+	f.StringVar(&p.service, "service", "", "the `HOST` of the headless service, which lists the pods that exist")
 	f.StringVar(&p.dir, "dir", "/data", "the server's `DIRECTORY`")
-	f.StringVar(&p.readyAddr, "ready", ":9122", "the `ADDRESS` on which to answer HTTP requests for readiness")
-	f.DurationVar(&p.timeout, "timeout", 4*time.Minute, "the `DURATION` after which apply gives up")
+	f.StringVar(&p.configDir, "config", "/config", "the `DIRECTORY` with the files layout and diagnostic")
+	f.StringVar(&p.retire, "retire", "", "the `NAME` of an append-only directory that the server will not keep current")
+	f.StringVar(&p.readyAddr, "ready", ":9122", "the `ADDRESS` on which to answer the probes")
+	f.StringVar(&p.metricsAddr, "metrics", "127.0.0.1:9121", "the `ADDRESS` of the server's metrics-port")
+	f.StringVar(&p.forwardAddr, "forward", ":6380", "the `ADDRESS` from which a Sentinel's pod forwards to the master")
+	f.DurationVar(&p.timeout, "timeout", 4*time.Minute, "the `DURATION` for which shrink and apply wait for servers")
 	cmdline.TLSFlags(f, "", &p.client.tls)
 }

@@ -7,9 +7,6 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-// maxBatch is the number of slots in one migration. It limits the work that a failure undoes.
-const maxBatch = 1024
-
 // survey holds the views of all pods of a cluster. Its methods decide without any I/O.
 type survey struct {
 	views     []*view // by ordinal; nil for a pod that does not answer
@@ -25,10 +22,9 @@ type step struct {
 
 // plan is what a master that lacks slots does next.
 type plan struct {
-	reason  string
-	step          // may have no commands
-	imports bool  // the step migrates slots to this pod
-	heir    *view // a replica to promote
+	reason string   // "" if the master belongs to a new shard, and has nothing to do but wait for slots
+	step            // may have no commands
+	heirs  []string // the replicas of which one must take over
 }
 
 // mayBeGone reports whether a node could be forgotten, if it turns out that it no longer exists.
@@ -54,19 +50,16 @@ func (s *survey) mayForget(n *remote.Node) bool {
 	})
 }
 
-// heirOf returns the best of the replicas that have the data of the master at addr, or nil.
-func heirOf(addr string, views []*view) (best *view) {
-	offset := func(v *view) int { return number(v.info["slave_repl_offset"]) }
-	for _, v := range views {
-		if !mayHaveData(v.info) {
-			continue
-		}
+// heirs returns the replicas that may have the data of an earlier server of this pod.
+func (s *survey) heirs() (addrs []string) {
+	me := s.views[s.me]
+	for _, v := range s.shard() {
 		master := v.node(v.self.Master)
-		if master != nil && master.Hostname == hostOf(addr) && (best == nil || offset(v) > offset(best)) {
-			best = v
+		if master != nil && master.ID != me.self.ID && master.Hostname == me.self.Hostname && mayHaveData(v.info) {
+			addrs = append(addrs, v.addr)
 		}
 	}
-	return best
+	return addrs
 }
 
 func (s *survey) shard() []*view {
@@ -85,7 +78,7 @@ func (s *survey) plan() plan {
 	}
 	var meetings [][]string
 	for _, v := range s.views {
-		if v != nil && me.node(v.self.ID) == nil {
+		if v != nil && (me.node(v.self.ID) == nil || v.node(me.self.ID) == nil) {
 			_, port := split(v.addr)
 			meetings = append(meetings, []string{"CLUSTER", "MEET", v.self.IP, port})
 		}
@@ -94,25 +87,28 @@ func (s *survey) plan() plan {
 		return s.onMe("meeting the other nodes", meetings...)
 	}
 	if len(me.self.Slots) > 0 {
-		return s.planImport()
+		return plan{}
 	}
 	for _, v := range shard {
 		if v != nil && len(v.self.Slots) > 0 {
 			return s.onMe("becoming a replica", []string{"CLUSTER", "REPLICATE", v.self.ID})
 		}
 	}
-	if slices.Contains(shard, nil) {
-		return plan{reason: "a server of this shard that may have its data does not answer"}
+	if slices.ContainsFunc(shard, func(v *view) bool { return v == nil || v.info["loading"] == "1" }) {
+		return plan{reason: "a server of this shard that may have its data is not up"}
 	}
-	if heir := heirOf(me.addr, shard); heir != nil && heir.self.Master != me.self.ID {
-		return plan{reason: "waiting for a replica to take over", heir: heir}
+	if heirs := s.heirs(); heirs != nil {
+		return plan{reason: "waiting for a replica to take over", heirs: heirs}
 	}
+	first := shard[slices.IndexFunc(shard, func(v *view) bool { return v.self.Is("master") })]
 	hasData := func(v *view) bool {
-		return v.self.Is("slave") && mayHaveData(v.info) && v.self.Master != me.self.ID
+		return v.self.Is("slave") && mayHaveData(v.info) && v.self.Master != first.self.ID
 	}
-	firstMaster := shard[slices.IndexFunc(shard, func(v *view) bool { return v.self.Is("master") })]
-	if firstMaster != me || slices.ContainsFunc(shard, hasData) {
+	if slices.ContainsFunc(shard, hasData) {
 		return plan{reason: "waiting for the master of this shard"}
+	}
+	if first != me {
+		return s.onMe("becoming a replica", []string{"CLUSTER", "REPLICATE", first.self.ID})
 	}
 	return s.planSlots()
 }
@@ -146,7 +142,7 @@ func (s *survey) planSlots() plan {
 	if bounds := rangesOf(&free); bounds != nil {
 		return s.onMe("creating the cluster", append([]string{"CLUSTER", "ADDSLOTSRANGE"}, bounds...))
 	}
-	return s.planImport()
+	return plan{}
 }
 
 // planReclaim takes the slots of a shard that has lost all copies of its data.
@@ -164,38 +160,6 @@ func (s *survey) planReclaim(lost [numSlots]bool) plan {
 	}
 	commands = append(commands, append([]string{"CLUSTER", "ADDSLOTSRANGE"}, rangesOf(&lost)...))
 	return s.onMe("all copies of this shard's data are lost; taking its slots without the keys", commands...)
-}
-
-// planImport takes a batch of slots from the master that has the most. One migration runs at a time in the cluster.
-func (s *survey) planImport() plan {
-	const reason = "moving slots to this shard"
-	me := s.views[s.me]
-	donor := me
-	for _, v := range s.views {
-		switch {
-		case v == nil || v.info["cluster_state"] != "ok" || v.node(me.self.ID) == nil:
-			return plan{reason: "waiting for all servers to be up before slots move"}
-		case number(v.info["cluster_slot_migration_active_tasks"]) > 0:
-			return plan{reason: reason}
-		case v.self.NumSlots() > donor.self.NumSlots():
-			donor = v
-		}
-	}
-	share := numSlots / (len(s.views) / s.shardSize)
-	count := min(maxBatch, share-me.self.NumSlots(), donor.self.NumSlots()-share)
-	if count <= 0 {
-		return plan{reason: reason}
-	}
-	var batch [numSlots]bool
-	for _, r := range slices.Backward(donor.self.Slots) {
-		for slot := r[1]; slot >= r[0] && count > 0; slot-- {
-			batch[slot] = true
-			count--
-		}
-	}
-	command := slices.Concat([]string{"CLUSTER", "MIGRATESLOTS", "SLOTSRANGE"}, rangesOf(&batch))
-	command = append(command, "NODE", me.self.ID)
-	return plan{reason: reason, step: step{donor.addr, [][]string{command}}, imports: true}
 }
 
 func setSlots(set *[numSlots]bool, ranges [][2]int, value bool) {

@@ -102,7 +102,7 @@ sentinel current-epoch 7
 sentinel known-replica m stale 1
 sentinel known-sentinel m stale 2 0123
 `})
-	s := &sentinel{&pod{dir: dir, self: "s:2", sentinels: []string{"s:2"}, servers: []string{"a:1", "b:1"}, masterName: "m"}}
+	s := &sentinel{pod: &pod{dir: dir, self: "s:2", sentinels: []string{"s:2"}, servers: []string{"a:1", "b:1"}, masterName: "m"}}
 	args, err := s.prepare([]string{filepath.Join(dir, "settings")}, 0)
 	if err != nil {
 		t.Fatal(err)

@@ -18,7 +18,10 @@ import (
 )
 
 // sentinel keeps a Sentinel.
-type sentinel struct{ *pod }
+type sentinel struct {
+	*pod
+	forwarder forwarder
+}
 
 // sentinelState is the part of a Sentinel's file that outlasts a restart. All else follows from the options, so that
 // the Sentinel forgets old settings and pods that no longer exist.
@@ -161,9 +164,11 @@ func (s *sentinel) tend() error {
 			connected++
 		}
 	}
-	if connected < s.quorum() {
+	if connected < s.quorum() { // the others may have chosen another master
+		s.forwarder.setTarget("")
 		return fmt.Errorf("in contact with %d of %d Sentinels", connected, len(s.sentinels))
 	}
+	s.forwarder.setTarget(o.master)
 	return nil
 }
 
@@ -188,5 +193,12 @@ func runSentinel(p *pod, args []string) error {
 	if len(args) == 0 || len(p.servers) == 0 {
 		return cmdline.Usage(errors.New("a Sentinel needs --servers and a file with settings"))
 	}
-	return p.supervise(&sentinel{pod: p}, args)
+	ln, err := net.Listen("tcp", p.forwardAddr)
+	if err != nil {
+		return err
+	}
+	defer ln.Close()
+	s := &sentinel{pod: p}
+	go s.forwarder.serve(ln)
+	return p.supervise(s, args)
 }

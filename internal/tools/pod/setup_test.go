@@ -4,16 +4,18 @@ import (
 	"bufio"
 	"errors"
 	"fmt"
-	"io"
+	"io/fs"
+	"log/slog"
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"vermilion/internal/net/resp"
+	"vermilion/internal/tools/remote"
 )
 
 func TestExpand(t *testing.T) {
@@ -34,32 +36,83 @@ func TestExpand(t *testing.T) {
 	}
 }
 
+// newVolume returns a pod with an empty volume.
+func newVolume(t *testing.T) *pod {
+	p := &pod{dir: t.TempDir(), configDir: t.TempDir(), log: slog.New(slog.DiscardHandler)}
+	writeFiles(t, p.configDir, map[string]string{"layout": "mode=sentinel node-password=${NODE_PASSWORD}"})
+	return p
+}
+
+// Each append-only file that a server leaves behind is kept, and none is loaded later.
 func TestOutdatedAppendOnlyFile(t *testing.T) {
-	for name, c := range map[string]struct {
-		starts   string // the values of appendonly
-		snapshot int64  // when it was written; the append-only file has the time 2
-		kept     bool
-	}{
-		"on again":                  {"yes no yes", 3, false},
-		"always on":                 {"yes yes", 3, true},
-		"still off":                 {"yes no no", 3, true},
-		"turned on with CONFIG SET": {"no yes", 1, true},
-	} {
-		dir := t.TempDir()
-		for file, written := range map[string]int64{"aof/manifest": 2, "rdb": c.snapshot} {
-			writeFiles(t, dir, map[string]string{file: ""})
-			if err := os.Chtimes(filepath.Join(dir, file), time.Time{}, time.Unix(written, 0)); err != nil {
-				t.Fatal(err)
-			}
+	p := newVolume(t)
+	p.retire = "aof"
+	for _, files := range []map[string]string{{"aof/a.manifest": ""}, nil, {"aof/b.manifest": ""}} {
+		writeFiles(t, p.dir, files)
+		if err := p.prepareVolume(); err != nil {
+			t.Fatal(err)
 		}
-		for value := range strings.FieldsSeq(c.starts) {
-			if status := Main([]string{"appendonly", "--dir", dir, value, "aof", "rdb"}, io.Discard, t.Output()); status != 0 {
-				t.Fatalf("%s: exit status %d", name, status)
-			}
+	}
+	got, _ := fs.Glob(os.DirFS(p.dir), "*/*")
+	if want := []string{"aof.outdated-1/a.manifest", "aof.outdated-2/b.manifest"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if p.hasDataFiles() {
+		t.Error("the outdated files count as data")
+	}
+}
+
+func TestLayoutOfTheVolume(t *testing.T) {
+	p := newVolume(t)
+	wantStart := func(want bool) {
+		t.Helper()
+		if err := p.prepareVolume(); (err == nil) != want {
+			t.Fatalf("got %v, want a start: %v", err, want)
 		}
-		if _, err := os.Stat(filepath.Join(dir, "aof")); (err == nil) != c.kept {
-			t.Errorf("%s: the append-only file is kept: %v, want %v", name, err == nil, c.kept)
+	}
+	wantStart(true)
+	p.client.password = "other"
+	wantStart(false)
+	p.client.password = ""
+	wantStart(true)
+	writeFiles(t, p.configDir, map[string]string{"layout": "mode=cluster"})
+	wantStart(false)
+	if err := acceptLayout(p, nil); err != nil {
+		t.Fatal(err)
+	}
+	wantStart(true)
+	writeFiles(t, p.configDir, map[string]string{"diagnostic": "another-pod"})
+	wantStart(true)
+	writeFiles(t, p.configDir, map[string]string{"diagnostic": "all"})
+	wantStart(false)
+}
+
+// A client reaches the master, and is disconnected when another one is named.
+func TestForwarder(t *testing.T) {
+	ln, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	var f forwarder
+	go f.serve(ln)
+	for _, name := range []string{"first", "second"} {
+		master, _ := fakeServer(t, name)
+		f.setTarget(master)
+		raw, err := net.Dial("tcp", ln.Addr().String())
+		if err != nil {
+			t.Fatal(err)
 		}
+		conn := remote.NewConn(raw)
+		conn.Send("PING")
+		if reply, err := conn.Reply(); reply.Str != name {
+			t.Errorf("got %q, %v, want %q", reply.Str, err, name)
+		}
+		f.setTarget("")
+		if _, err := conn.Reply(); err == nil {
+			t.Error("the connection is still open")
+		}
+		raw.Close()
 	}
 }
 
@@ -128,5 +181,19 @@ func TestOnlyNewNodesAskToJoin(t *testing.T) {
 		if err := g.tend(); requests.Load() != 1 {
 			t.Errorf("after a start with %s, the leader has had %d requests (%v)", start, requests.Load(), err)
 		}
+	}
+}
+
+// A pod that was removed joins again at its next start, and keeps its old files.
+func TestRemovedNodeJoinsAgain(t *testing.T) {
+	g := &groupNode{pod: newVolume(t)}
+	g.self, _ = fakeServer(t, "raft_role:removed")
+	g.ip = "127.0.0.1"
+	writeFiles(t, g.dir, map[string]string{"raft/log": "", syncedMark: ""})
+	if err := g.tend(); err == nil {
+		t.Error("the node is ready")
+	}
+	if _, err := g.prepare(nil, 0); err != nil || g.hasMark(syncedMark) || !g.hasMark("raft.removed-1/log") {
+		t.Errorf("the volume is not prepared: %v", err)
 	}
 }

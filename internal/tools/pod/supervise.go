@@ -38,6 +38,13 @@ type keeper interface {
 	leave(waited time.Duration) error
 }
 
+// passive is the keeper that does nothing. Others embed it for the steps that they do not need.
+type passive struct{}
+
+func (passive) prepare(args []string, _ time.Duration) ([]string, error) { return args, nil }
+func (passive) tend() error                                              { return nil }
+func (passive) leave(time.Duration) error                                { return nil }
+
 // supervise runs the server until it exits.
 func (p *pod) supervise(k keeper, args []string) error {
 	if !slices.Contains(p.servers, p.self) && !slices.Contains(p.sentinels, p.self) {
@@ -57,13 +64,15 @@ func (p *pod) supervise(k keeper, args []string) error {
 
 	var serverArgs []string
 	prepared := status.retry(stopping, func(waited time.Duration) (err error) {
-		serverArgs, err = k.prepare(args, waited)
+		if err = p.prepareVolume(); err == nil {
+			serverArgs, err = k.prepare(args, waited)
+		}
 		return err
 	})
 	if !prepared {
 		return nil
 	}
-	server := exec.Command(serverProgram(), serverArgs...)
+	server := exec.Command(program("redis-server"), serverArgs...)
 	server.Stdout, server.Stderr = p.stdout, p.stderr
 	if err := server.Start(); err != nil {
 		return err
@@ -98,16 +107,16 @@ func serverError(err error) error {
 	return err
 }
 
-// serverProgram returns the redis-server next to this program, or else the one in PATH.
-func serverProgram() string {
+// program returns the program with a name that is next to this one, or else the one in PATH.
+func program(name string) string {
 	self, _ := os.Executable()
-	if path, err := exec.LookPath(filepath.Join(filepath.Dir(self), "redis-server")); err == nil {
+	if path, err := exec.LookPath(filepath.Join(filepath.Dir(self), name)); err == nil {
 		return path
 	}
-	return "redis-server"
+	return name
 }
 
-// status is the reason why the pod is not ready, or "". It answers the readiness probe.
+// status is the reason why the pod is not ready, or "". It answers the probes.
 type status struct {
 	pod    *pod
 	reason atomic.Value
@@ -125,9 +134,30 @@ func (s *status) set(err error) {
 	}
 }
 
-func (s *status) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
-	if reason := s.reason.Load().(string); reason != "" {
+func (s *status) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path == "/live" {
+		s.pod.awaitSignOfLife(r.Context())
+	} else if reason := s.reason.Load().(string); reason != "" {
 		http.Error(w, reason, http.StatusServiceUnavailable)
+	}
+}
+
+// awaitSignOfLife returns unless the server's process is frozen, in which case the liveness probe times out. Any answer
+// counts, even a refused connection. A slow command delays only the first request, and a crowd on the metrics port only
+// the second, whose page does not exist and so needs no lock.
+func (p *pod) awaitSignOfLife(ctx context.Context) {
+	_, err := p.client.call(p.local(), "PING")
+	if failure, ok := errors.AsType[net.Error](err); !ok || !failure.Timeout() {
+		return
+	}
+	request, err := http.NewRequestWithContext(ctx, http.MethodHead, "http://"+p.metricsAddr+"/", nil)
+	if err != nil {
+		return
+	}
+	direct := &http.Transport{} // it ignores HTTP_PROXY
+	defer direct.CloseIdleConnections()
+	if response, err := direct.RoundTrip(request); err == nil {
+		response.Body.Close()
 	}
 }
 
@@ -142,3 +172,24 @@ func (s *status) retry(ctx context.Context, try func(waited time.Duration) error
 	}
 	return false
 }
+
+// insist calls try until it succeeds, or returns a refusal, or the pod's timeout is over.
+func (p *pod) insist(doing string, try func() error) (err error) {
+	(&status{pod: p}).retry(context.Background(), func(waited time.Duration) error {
+		err = try()
+		if _, isFinal := errors.AsType[refusal](err); isFinal {
+			return nil
+		}
+		if err != nil && waited >= p.timeout {
+			err = fmt.Errorf("%s: gave up after %v: %w", doing, waited.Round(time.Second), err)
+			return nil
+		}
+		return err
+	})
+	return err
+}
+
+// A refusal is an error that waiting does not cure.
+type refusal string
+
+func (r refusal) Error() string { return string(r) }

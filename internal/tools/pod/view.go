@@ -1,6 +1,7 @@
 package pod
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -24,6 +25,8 @@ func (v *view) node(id string) *remote.Node {
 	return nil
 }
 
+func (v *view) isMoving() bool { return number(v.info["cluster_slot_migration_active_tasks"]) > 0 }
+
 // askNode returns the view of the server at addr, which is reached at the address via.
 func (p *pod) askNode(addr, via string) (*view, error) {
 	replies, err := p.client.pipeline(via,
@@ -42,7 +45,7 @@ func parseView(addr, info, nodes string) (*view, error) {
 		return nil, fmt.Errorf("%s: %w", addr, err)
 	}
 	// A name server's cache can lead to the pod that has inherited the IP address.
-	if v.self.Hostname != hostOf(addr) {
+	if cmp.Or(v.self.Hostname, v.self.IP) != hostOf(addr) {
 		return nil, fmt.Errorf("another server answers for %s", addr)
 	}
 	return v, nil

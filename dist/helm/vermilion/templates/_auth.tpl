@@ -1,29 +1,38 @@
 {{/*
 The passwords, as a list in JSON. Each has its environment variable, the secret and the key under which it is stored,
-whether that Secret is the chart's own, and its value in base64, which is "" if Helm cannot read the user's Secret.
+whether that Secret is the chart's own, and its value in base64, which is "" if Helm cannot read the user's Secret. What
+is read from a user's Secret must only lead to refusals, so that the manifests do not depend on access to the cluster.
 The list is computed once, because all templates must see the same generated passwords.
 */}}
 {{- define "vermilion.passwords" -}}
 {{- if not (hasKey .Values "_passwords") }}
   {{- $auth := .Values.auth }}
   {{- $name := include "vermilion.fullname" . }}
-  {{- $list := list (dict "variable" "NODE_PASSWORD" "key" "password"
-    "secret" ($auth.existingNodeSecret | default (print $name "-node")) "own" (not $auth.existingNodeSecret)) }}
-  {{- if and $auth.enabled $auth.existingSecret }}
-    {{- $list = append $list (dict "variable" "REDISCLI_AUTH" "secret" $auth.existingSecret
-      "key" $auth.existingSecretPasswordKey) }}
+  {{- $existing := tpl ($auth.existingSecret | default "") . }}
+  {{- $list := list }}
+  {{- if $auth.existingNodeSecret }}
+    {{- $list = append $list (dict "variable" "NODE_PASSWORD" "secret" (tpl $auth.existingNodeSecret .)
+      "key" $auth.existingNodeSecretKey) }}
+  {{- else }}
+    {{- $list = append $list (dict "variable" "NODE_PASSWORD" "secret" (print $name "-node") "key" "password" "own" true
+      "instead" "auth.existingNodeSecret") }}
+  {{- end }}
+  {{- if and $auth.enabled $existing }}
+    {{- $list = append $list (dict "variable" "REDISCLI_AUTH" "secret" $existing "key" $auth.existingSecretPasswordKey) }}
   {{- else if $auth.enabled }}
     {{- $list = append $list (dict "variable" "REDISCLI_AUTH" "secret" $name "key" "password" "own" true
-      "given" $auth.password) }}
+      "given" $auth.password "instead" "auth.existingSecret") }}
   {{- end }}
   {{- range $user := keys $auth.aclUsers | sortAlpha }}
     {{- $values := get $auth.aclUsers $user }}
-    {{- $entry := dict "secret" $name "key" (print "user-" $user) "own" true "given" $values.password }}
-    {{- if and $auth.existingSecret (not $values.password) }}
-      {{- $entry = dict "secret" $auth.existingSecret "key" ($values.passwordKey | default $user) }}
+    {{- $entry := dict "secret" $name "key" (print "user-" $user) "own" true "given" $values.password
+      "instead" "auth.existingSecret" }}
+    {{- if and $existing (not $values.password) }}
+      {{- $entry = dict "secret" $existing "key" ($values.passwordKey | default $user) }}
     {{- end }}
     {{- $list = append $list (set $entry "variable" (include "vermilion.userVariable" $user)) }}
   {{- end }}
+  {{- $missing := list }}
   {{- range $list }}
     {{- $secret := lookup "v1" "Secret" $.Release.Namespace .secret }}
     {{- $value := dig "data" .key "" $secret }}
@@ -31,23 +40,33 @@ The list is computed once, because all templates must see the same generated pas
       {{- $value = b64enc .given }}
     {{- else if and (not $value) .own }}
       {{- $value = randAlphaNum 32 | b64enc }}
+      {{- $missing = append $missing .instead }}
     {{- else if and (not $value) $secret }}
       {{- fail (printf "The Secret %s has no password under the key %q." .secret .key) }}
     {{- end }}
     {{- $_ := set . "value" $value }}
+  {{- end }}
+  {{- /* With access to the cluster, this returns a list even if that is empty. */}}
+  {{- if and $missing (not (lookup "v1" "Secret" .Release.Namespace "")) }}
+    {{- include "vermilion.fail" (list "Without access to the cluster, each rendering would generate other passwords."
+      "Create a Secret, and set" (print (uniq $missing | join " and ") ".") "See \"GitOps\" in docs/kubernetes.md.") }}
   {{- end }}
   {{- $_ := set .Values "_passwords" $list }}
 {{- end }}
 {{- toJson .Values._passwords }}
 {{- end }}
 
-{{/* Changes with the users and their passwords. The random password of the nodes keeps the others from being guessed. */}}
+{{/* Changes with the users and their passwords. It is computed with scrypt, and once, because anyone may see it. */}}
 {{- define "vermilion.authChecksum" -}}
-{{- $text := include "vermilion.authConfig" . }}
-{{- range include "vermilion.passwords" . | fromJsonArray }}
-{{- $text = print $text "\n" .value }}
+{{- if not (hasKey .Values "_authChecksum") }}
+  {{- $parts := list (include "vermilion.authConfig" .) (toString .Values.auth.revision) }}
+  {{- range include "vermilion.passwords" . | fromJsonArray }}
+    {{- $parts = append $parts (list .secret .key (ternary .value "" (hasKey . "own"))) }}
+  {{- end }}
+  {{- $derived := derivePassword 1 "maximum" (toJson $parts) .Release.Name .Release.Namespace }}
+  {{- $_ := set .Values "_authChecksum" (sha256sum $derived) }}
 {{- end }}
-{{- sha256sum $text }}
+{{- .Values._authChecksum }}
 {{- end }}
 
 {{/* The users, with variables in place of their passwords. */}}

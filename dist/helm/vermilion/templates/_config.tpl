@@ -28,9 +28,6 @@ include /secrets/auth.conf
 {{- $defaults := dict "maxmemory" $maxmemory "repl-backlog-size" $backlog }}
 {{- if eq .Values.mode "durable" }}
 {{- $_ := set $defaults "save" "" }}
-raft-group {{ include "vermilion.fullname" . }}
-raft-nodes {{ include "vermilion.addresses" . }}
-raft-proxy-port 6380
 {{- else }}
 {{- $_ := set $defaults "appendonly" "yes" }}
 {{- end }}
@@ -58,17 +55,10 @@ raft-proxy-port 6380
 {{- end }}
 {{- end }}
 
-{{/* The init container that keeps a server from loading an outdated append-only file when appendonly is on again. */}}
-{{- define "vermilion.appendonlyContainer" -}}
-name: appendonly
-{{ include "vermilion.container" . }}
-command:
-  - redis-pod
-  - appendonly
-  - {{ include "vermilion.configValue" (dig "appendonly" "yes" .Values.config) | quote }}
-  - {{ .Values.config.appenddirname | default "appendonlydir" | quote }}
-  - {{ .Values.config.dbfilename | default "dump.rdb" | quote }}
-resources: {{ toJson .Values.resources }}
-volumeMounts:
-  - {name: data, mountPath: /data}
+{{/* What must not change under a volume. redis-pod records it there, and starts no server if it differs. */}}
+{{- define "vermilion.layout" -}}
+mode={{ .Values.mode }}
+{{- if eq .Values.mode "cluster" }} cluster.replicasPerShard={{ .Values.cluster.replicasPerShard }}{{ end }}
+{{- if has .Values.mode (list "sentinel" "cluster") }} tls.enabled={{ .Values.tls.enabled }}{{ end }}
+{{- if ne .Values.mode "standalone" }} node-password=${NODE_PASSWORD}{{ end }}
 {{- end }}

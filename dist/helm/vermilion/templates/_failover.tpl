@@ -11,21 +11,30 @@
 {{ add1 .Values.cluster.replicasPerShard }}
 {{- end }}
 
-{{/* The command of a pod in every mode but standalone, as the items of a list: (list $ COMPONENT). */}}
+{{/* The command of a server or a Sentinel, as the items of a list: (list $ STATEFULSET COMPONENT). */}}
 {{- define "vermilion.podCommand" -}}
 {{- $ := first . }}
+{{- $mode := $.Values.mode }}
 {{- $isSentinel := eq (last .) "sentinel" }}
+{{- $servers := include "vermilion.setAddresses" (list $ (index . 1)) }}
 {{- $domain := include "vermilion.serviceHost" (list $ (ternary "-sentinel-headless" "-headless" $isSentinel)) -}}
 - redis-pod
-{{- $commands := dict "sentinel" "replication" "durable" "group" "cluster" "cluster" }}
-- {{ ternary "sentinel" (get $commands $.Values.mode) $isSentinel }}
+{{- $commands := dict "standalone" "standalone" "sentinel" "replication" "durable" "group" "cluster" "cluster" }}
+- {{ ternary "sentinel" (get $commands $mode) $isSentinel }}
 - --self=$(POD_NAME).{{ $domain }}:{{ ternary 26379 6379 $isSentinel }}
 - --ip=$(POD_IP)
-- --servers={{ include "vermilion.addresses" $ }}
-{{- if eq $.Values.mode "cluster" }}
+- --servers={{ $servers }}
+{{- if eq $mode "cluster" }}
 - --shard-size={{ include "vermilion.shardSize" $ }}
-{{- else if eq $.Values.mode "sentinel" }}
+{{- else if eq $mode "sentinel" }}
 - --sentinels={{ include "vermilion.sentinelAddresses" $ }}
+- --master-name={{ $.Values.sentinel.masterName }}
+{{- else if include "vermilion.isDurableCluster" $ }}
+- --shards
+{{- end }}
+{{- $config := $.Values.config | default (dict) }}
+{{- if and (not $isSentinel) (eq (include "vermilion.configValue" (dig "appendonly" "" $config) | lower) "no") }}
+- --retire={{ $config.appenddirname | default "appendonlydir" }}
 {{- end }}
 {{- range include "vermilion.tlsOptions" $ | fromJsonArray }}
 - {{ quote . }}
@@ -37,15 +46,28 @@
 - --include
 - /config/redis.conf
 {{- end }}
+{{- if eq $mode "durable" }}
+- --raft-group
+- {{ index . 1 }}
+- --raft-nodes
+- {{ $servers }}
+{{- if include "vermilion.isDurableCluster" $ }}
+- --raft-cluster
+- {{ include "vermilion.fullname" $ }}
+{{- else }}
+- --raft-proxy-port
+- "6380"
+{{- end }}
+{{- end }}
 {{- end }}
 
 {{/* The Sentinels' settings. redis-pod adds the passwords, the pods and the state. */}}
 {{- define "vermilion.sentinelConfig" -}}
 {{ include "vermilion.listen" (list . 26379) }}
 dir /data
-sentinel down-after-milliseconds mymaster {{ int .Values.sentinel.downAfterMilliseconds }}
-sentinel failover-timeout mymaster {{ int .Values.sentinel.failoverTimeout }}
-sentinel parallel-syncs mymaster {{ int .Values.sentinel.parallelSyncs }}
+sentinel down-after-milliseconds {{ .Values.sentinel.masterName }} {{ int .Values.sentinel.downAfterMilliseconds }}
+sentinel failover-timeout {{ .Values.sentinel.masterName }} {{ int .Values.sentinel.failoverTimeout }}
+sentinel parallel-syncs {{ .Values.sentinel.masterName }} {{ int .Values.sentinel.parallelSyncs }}
 {{- /* An application must be able to find the master without the password of default, which has all permissions. */}}
 {{- $permissions := list "&* +ping +role +subscribe +unsubscribe +psubscribe +punsubscribe +client|setname +client|setinfo"
   "+sentinel|get-master-addr-by-name +sentinel|master +sentinel|masters +sentinel|replicas +sentinel|slaves"

@@ -1,4 +1,7 @@
-{{/* Templates that take a component (server, sentinel or backup) are called with (list $ "server"). */}}
+{{/*
+Templates that take a component, such as server, sentinel or backup, are called with (list $ "server"). For the servers
+of one StatefulSet, that is (list $ NAME "server").
+*/}}
 
 {{- define "vermilion.name" -}}
 {{ default .Chart.Name .Values.nameOverride | trunc 63 | trimSuffix "-" }}
@@ -29,7 +32,7 @@ which leaves 43 before "-sentinel". A longer name ends with a hash, so that it s
 {{ include "vermilion.fullname" $ }}{{ last . }}.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}
 {{- end }}
 
-{{/* The number of servers. */}}
+{{/* The number of servers in each StatefulSet. */}}
 {{- define "vermilion.replicas" -}}
 {{- if eq .Values.mode "standalone" }}1
 {{- else if eq .Values.mode "cluster" }}{{ mul .Values.cluster.shards (include "vermilion.shardSize" .) }}
@@ -37,11 +40,32 @@ which leaves 43 before "-sentinel". A longer name ends with a hash, so that it s
 {{- end }}
 {{- end }}
 
-{{/* The servers' addresses, separated by commas. */}}
+{{/* "true" if the servers are Raft groups that form a cluster. */}}
+{{- define "vermilion.isDurableCluster" -}}
+{{ if and (eq .Values.mode "durable") .Values.durable.shards }}true{{ end }}
+{{- end }}
+
+{{/* The names of the servers' StatefulSets, as a list in JSON. Each Raft group has its own, and is named after it. */}}
+{{- define "vermilion.sets" -}}
+{{- $names := list (include "vermilion.fullname" .) }}
+{{- range untilStep 2 (add1 .Values.durable.shards | int) 1 }}
+{{- $names = append $names (printf "%s-s%d" (first $names) .) }}
+{{- end }}
+{{- toJson $names }}
+{{- end }}
+
+{{/* The addresses of the servers of a StatefulSet, separated by commas: (list $ NAME). */}}
+{{- define "vermilion.setAddresses" -}}
+{{- $domain := include "vermilion.serviceHost" (list (first .) "-headless") }}
+{{- range $i := until (include "vermilion.replicas" (first .) | int) }}
+{{- if $i }},{{ end }}{{ last $ }}-{{ $i }}.{{ $domain }}:6379
+{{- end }}
+{{- end }}
+
+{{/* The addresses of all servers, separated by commas. */}}
 {{- define "vermilion.addresses" -}}
-{{- $domain := include "vermilion.serviceHost" (list . "-headless") }}
-{{- range $i := until (include "vermilion.replicas" . | int) }}
-{{- if $i }},{{ end }}{{ include "vermilion.fullname" $ }}-{{ $i }}.{{ $domain }}:6379
+{{- range $i, $set := include "vermilion.sets" . | fromJsonArray }}
+{{- if $i }},{{ end }}{{ include "vermilion.setAddresses" (list $ $set) }}
 {{- end }}
 {{- end }}
 
@@ -55,6 +79,9 @@ app.kubernetes.io/instance: {{ .Release.Name | quote }}
 {{- define "vermilion.selectorLabels" -}}
 {{ include "vermilion.releaseLabels" (first .) }}
 app.kubernetes.io/component: {{ last . }}
+{{- if and (eq (len .) 3) (eq (first .).Values.mode "durable") }}
+vermilion/group: {{ index . 1 }}
+{{- end }}
 {{- end }}
 
 {{- define "vermilion.labels" -}}
@@ -110,5 +137,26 @@ annotations:
 {{- end }}
 
 {{- define "vermilion.backupClaim" -}}
-{{ .Values.backup.persistence.existingClaim | default (include "vermilion.componentName" (list . "backup")) }}
+{{ tpl (.Values.backup.persistence.existingClaim | default "") . | default (include "vermilion.componentName" (list . "backup")) }}
+{{- end }}
+
+{{/* A Service for clients: (list $ SUFFIX VALUES SELECTOR TARGET_PORT). */}}
+{{- define "vermilion.clientService" -}}
+{{- $values := index . 2 -}}
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "vermilion.metadata" (list (first .) (index . 1) $values.annotations) | nindent 2 }}
+spec:
+  {{- omit $values "port" "nodePort" "annotations" | toYaml | nindent 2 }}
+  selector:
+    {{- include "vermilion.selectorLabels" (index . 3) | nindent 4 }}
+  ports:
+    - name: tcp-redis
+      appProtocol: tcp
+      port: {{ $values.port }}
+      targetPort: {{ last . }}
+      {{- with $values.nodePort }}
+      nodePort: {{ . }}
+      {{- end }}
 {{- end }}

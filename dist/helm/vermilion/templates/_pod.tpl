@@ -9,11 +9,14 @@
 {{- define "vermilion.podSpec" -}}
 {{- $ := first . }}
 {{- $selector := dict "matchLabels" (include "vermilion.selectorLabels" . | fromYaml) -}}
-serviceAccountName: {{ include "vermilion.serviceAccountName" $ }}
 automountServiceAccountToken: false
+{{- /* That job may run before the account exists. */}}
+{{- if ne (last .) "shrink" }}
+serviceAccountName: {{ include "vermilion.serviceAccountName" $ }}
+{{- end }}
 enableServiceLinks: false
 terminationGracePeriodSeconds: {{ $.Values.terminationGracePeriodSeconds }}
-securityContext: {{ toJson $.Values.podSecurityContext }}
+securityContext: {{ include "vermilion.securityContext" (list $ $.Values.podSecurityContext) }}
 {{- with concat $.Values.global.imagePullSecrets $.Values.image.pullSecrets }}
 imagePullSecrets:
   {{- range . }}
@@ -25,26 +28,64 @@ imagePullSecrets:
 {{ $field }}: {{ toJson . }}
 {{- end }}
 {{- end }}
-{{- $preset := $.Values.podAntiAffinityPreset | default (ternary "hard" "soft" (eq $.Values.mode "durable")) }}
-{{- $machine := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector }}
-affinity:
-  {{- if $.Values.affinity }}
-  {{- toYaml $.Values.affinity | nindent 2 }}
-  {{- else if eq $preset "hard" }}
-  podAntiAffinity:
-    requiredDuringSchedulingIgnoredDuringExecution:
-      - {{ toJson $machine }}
-  {{- else }}
-  podAntiAffinity:
-    preferredDuringSchedulingIgnoredDuringExecution:
-      - weight: 100
-        podAffinityTerm: {{ toJson $machine }}
-  {{- end }}
+{{- if has (last .) (list "shrink" "apply") }}
+{{- /* Rules that keep the servers apart could leave no machine for these jobs. */}}
+affinity: {{ pick ($.Values.affinity | default (dict)) "nodeAffinity" | toJson }}
+{{- else }}
+affinity: {{ $.Values.affinity | default (include "vermilion.affinity" . | fromYaml) | toJson }}
+{{- end }}
 {{- $zones := dict "topologyKey" "topology.kubernetes.io/zone" "maxSkew" 1 "whenUnsatisfiable" "ScheduleAnyway" }}
 topologySpreadConstraints:
   {{- range $.Values.topologySpreadConstraints | default (list $zones) }}
   - {{ set (deepCopy .) "labelSelector" (.labelSelector | default $selector) | toJson }}
   {{- end }}
+{{- end }}
+
+{{/* The default affinity of a component's pods. */}}
+{{- define "vermilion.affinity" -}}
+{{- $ := first . }}
+{{- $preset := $.Values.podAntiAffinityPreset | default (ternary "hard" "soft" (eq $.Values.mode "durable")) }}
+{{- $selector := dict "matchLabels" (include "vermilion.selectorLabels" . | fromYaml) }}
+{{- $machine := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $selector -}}
+podAntiAffinity:
+  {{- if eq $preset "hard" }}
+  requiredDuringSchedulingIgnoredDuringExecution:
+    - {{ toJson $machine }}
+  {{- end }}
+  preferredDuringSchedulingIgnoredDuringExecution:
+    - weight: 100
+      podAffinityTerm: {{ toJson $machine }}
+    {{- if and (eq (last .) "server") (include "vermilion.isDurableCluster" $) }}
+    {{- /* The first pod of each shard is its preferred leader, so pods with the same number avoid each other. */}}
+    {{- range list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
+    - weight: 25
+      podAffinityTerm:
+        topologyKey: {{ . }}
+        labelSelector: {matchLabels: {{ include "vermilion.selectorLabels" (list $ "server") | fromYaml | toJson }}}
+        matchLabelKeys: [apps.kubernetes.io/pod-index]
+    {{- end }}
+    {{- end }}
+{{- end }}
+
+{{/* A security context, without the IDs that OpenShift assigns: (list $ CONTEXT). */}}
+{{- define "vermilion.securityContext" -}}
+{{- $ := first . }}
+{{- $adapt := dig "compatibility" "openshift" "adaptSecurityContext" "auto" $.Values.global }}
+{{- if or (eq $adapt "force") (and (eq $adapt "auto") ($.Capabilities.APIVersions.Has "security.openshift.io/v1")) }}
+{{- omit (last .) "runAsUser" "runAsGroup" "fsGroup" | toJson }}
+{{- else }}
+{{- toJson (last .) }}
+{{- end }}
+{{- end }}
+
+{{/* The probes of a container that runs redis-pod: (list $ READINESS_PATH READINESS_PORT). */}}
+{{- define "vermilion.probes" -}}
+readinessProbe:
+  httpGet: {path: {{ index . 1 }}, port: {{ last . }}}
+  {{- toYaml (first .).Values.readinessProbe | nindent 2 }}
+livenessProbe:
+  httpGet: {path: /live, port: http-probes}
+  {{- toYaml (first .).Values.livenessProbe | nindent 2 }}
 {{- end }}
 
 {{/* The fields that all containers have. */}}
@@ -54,7 +95,7 @@ topologySpreadConstraints:
 {{- $tag := $image.tag | default .Chart.AppVersion -}}
 image: "{{ $name }}{{ with $image.digest }}@{{ . }}{{ else }}:{{ $tag }}{{ end }}"
 imagePullPolicy: {{ $image.pullPolicy }}
-securityContext: {{ toJson .Values.containerSecurityContext }}
+securityContext: {{ include "vermilion.securityContext" (list . .Values.containerSecurityContext) }}
 {{- end }}
 
 {{/* The options with which the programs connect to the servers, as a list in JSON. */}}
@@ -75,9 +116,10 @@ securityContext: {{ toJson .Values.containerSecurityContext }}
 {{/* The address at which redis-backup finds the masters. The password is missing. */}}
 {{- define "vermilion.url" -}}
 {{- if eq .Values.mode "sentinel" -}}
-sentinel://node:@{{ include "vermilion.sentinelAddresses" . }}/mymaster
+sentinel://node:@{{ include "vermilion.sentinelAddresses" . }}/{{ .Values.sentinel.masterName }}
 {{- else -}}
-{{ ternary "rediss" "redis" .Values.tls.enabled }}://node:@{{ include "vermilion.addresses" . }}
+{{ ternary "rediss" "redis" .Values.tls.enabled }}://node:@
+{{- include "vermilion.setAddresses" (list . (include "vermilion.fullname" .)) }}
 {{- end }}
 {{- end }}
 
@@ -85,7 +127,7 @@ sentinel://node:@{{ include "vermilion.sentinelAddresses" . }}/mymaster
 {{- define "vermilion.volumes" -}}
 {{- if .Values.tls.enabled }}
 - name: tls
-  secret: {secretName: {{ quote .Values.tls.existingSecret }}}
+  secret: {secretName: {{ tpl .Values.tls.existingSecret . | quote }}}
 {{- end }}
 {{- range .Values.extraVolumes }}
 - {{ toJson . }}

@@ -2,6 +2,9 @@
 {{- define "vermilion.validate" -}}
 {{- include "vermilion.validateValues" . }}
 {{- include "vermilion.validateConfig" . }}
+{{- include "vermilion.validateMemory" . }}
+{{- include "vermilion.validateService" (list "service" .Values.service) }}
+{{- include "vermilion.validateService" (list "sentinel.masterService" .Values.sentinel.masterService) }}
 {{- include "vermilion.validateRestore" . }}
 {{- include "vermilion.validateFailover" . }}
 {{- include "vermilion.validateChange" . }}
@@ -28,6 +31,12 @@
 {{- if and (eq $v.mode "durable") (not $v.persistence.enabled) }}
   {{- fail "The mode durable needs persistence.enabled." }}
 {{- end }}
+{{- if and $v.durable.shards (ne $v.mode "durable") }}
+  {{- fail "durable.shards needs the mode durable." }}
+{{- end }}
+{{- if and $v.persistence.existingClaim (or (ne $v.mode "standalone") (not $v.persistence.enabled)) }}
+  {{- fail "persistence.existingClaim needs persistence.enabled and the mode standalone, as each server has its own." }}
+{{- end }}
 {{- if and $v.auth.password $v.auth.existingSecret }}
   {{- fail "Set either auth.password or auth.existingSecret." }}
 {{- end }}
@@ -35,8 +44,8 @@
   {{- fail "Passwords and auth.aclUsers need auth.enabled. Without it, every client has all permissions." }}
 {{- end }}
 {{- /* Helm would delete such a Secret as soon as the chart no longer renders it. */}}
-{{- range list $v.auth.existingSecret $v.auth.existingNodeSecret }}
-  {{- if has . (list $name (print $name "-node")) }}
+{{- range compact (list $v.auth.existingSecret $v.auth.existingNodeSecret) }}
+  {{- if has (tpl . $) (list $name (print $name "-node")) }}
     {{- fail (printf "%s is the name of the chart's own Secret. Give your Secret another name." .) }}
   {{- end }}
 {{- end }}
@@ -56,14 +65,57 @@
 {{- define "vermilion.validateConfig" -}}
 {{- $known := .Files.Lines "files/parameters.txt" }}
 {{- $own := list "port" "bind" "dir" "aclfile" "requirepass" "(master|primary)(auth|user)" "(replica|slave)of"
-  "preload-file" "daemonize" "metrics-(port|bind)" "cluster-(enabled|port)"
-  "raft-(group|nodes|port|proxy-port|dir|join-token)"
+  "preload-file" "daemonize" "metrics-(port|bind)" "cluster-port"
+  "raft-(group|cluster|prefer-leader|nodes|port|proxy-port|dir|join-token)"
   "tls-(port|replication|cluster|auth-clients|(cert|key|ca-cert)-file|.*-pass)" }}
+{{- if ne .Values.mode "durable" }}
+  {{- $own = append $own "cluster-enabled" }}
+{{- else if .Values.durable.shards }}
+  {{- $own = append $own "raft-sentinel-port" }}
+{{- end }}
 {{- range $name, $_ := .Values.config }}
   {{- if regexMatch (printf "^(%s|user|include)$" (join "|" $own)) $name }}
     {{- fail (printf "config.%s cannot be set, because the chart manages it. See mode, auth, tls and restore." $name) }}
   {{- else if not (has $name $known) }}
     {{- fail (printf "config.%s is not a parameter of the server. See docs/configuration.md." $name) }}
+  {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "vermilion.validateMemory" -}}
+{{- $v := .Values }}
+{{- range $name, $resources := dict "" $v.resources "sentinel." $v.sentinel.resources "jobs." $v.jobs.resources
+  "backup." $v.backup.resources "restore." $v.restore.resources }}
+  {{- $request := dig "requests" "memory" 0 ($resources | default (dict)) }}
+  {{- with dig "limits" "memory" "" ($resources | default (dict)) }}
+    {{- if gt (include "vermilion.bytes" $request | int64) (include "vermilion.bytes" . | int64) }}
+      {{- fail (printf "%sresources.requests.memory is %v, which is more than the limit of %v." $name $request .) }}
+    {{- end }}
+  {{- end }}
+{{- end }}
+{{- $limit := dig "limits" "memory" "" ($v.resources | default (dict)) }}
+{{- $text := include "vermilion.configValue" (dig "maxmemory" 0 ($v.config | default (dict))) | lower }}
+{{- $number := regexFind "^[0-9]+" $text }}
+{{- $units := dict "" 1 "b" 1 "k" 1e3 "kb" 0x1p10 "m" 1e6 "mb" 0x1p20 "g" 1e9 "gb" 0x1p30 }}
+{{- $unit := get $units (trimPrefix $number $text) }}
+{{- if not (and $number $unit) }}
+  {{- fail (printf "config.maxmemory is %s, but must be in the units of redis.conf, such as 500mb or 2gb." $text) }}
+{{- end }}
+{{- $bytes := mulf $number $unit | int64 }}
+{{- if and $limit $bytes (ge $bytes (include "vermilion.bytes" ($limit | default 0) | int64)) }}
+  {{- include "vermilion.fail" (list "config.maxmemory is" (print $text ",") "but the server would be killed at"
+    "resources.limits.memory, which is" (print $limit ".") "Raise the limit, or leave maxmemory to the chart.") }}
+{{- end }}
+{{- end }}
+
+{{/* (list NAME VALUES) */}}
+{{- define "vermilion.validateService" -}}
+{{- $values := last . }}
+{{- $outside := list "NodePort" "LoadBalancer" }}
+{{- range $field, $types := dict "nodePort" $outside "externalTrafficPolicy" $outside
+  "loadBalancerClass" (list "LoadBalancer") "loadBalancerSourceRanges" (list "LoadBalancer") }}
+  {{- if and (get $values $field) (not (has $values.type $types)) }}
+    {{- fail (printf "%s.%s needs the type %s." (first $) $field (join " or " $types)) }}
   {{- end }}
 {{- end }}
 {{- end }}
@@ -75,7 +127,7 @@
   {{- if eq (empty $restore.repository) (empty $restore.existingClaim) }}
     {{- fail "restore.enabled needs either restore.repository or restore.existingClaim." }}
   {{- end }}
-  {{- $from := $restore.repository | default $restore.existingClaim | trimSuffix "/" }}
+  {{- $from := $restore.repository | default (tpl ($restore.existingClaim | default "") .) | trimSuffix "/" }}
   {{- $to := $backup.repository | default (include "vermilion.backupClaim" .) | trimSuffix "/" }}
   {{- if and $backup.enabled (eq $from $to) }}
     {{- include "vermilion.fail" (list "The backup would record the empty servers as a second timeline in" $from
@@ -84,11 +136,13 @@
 {{- end }}
 {{- end }}
 
-{{/* Compares the values with the running servers, or with the volumes that an uninstalled release has left. */}}
+{{/*
+Compares the values with the running servers, or with the volumes that an uninstalled release has left. That needs access
+to the cluster, and only spares the operator a rollout that stops: redis-pod guards the data; see vermilion.layout.
+*/}}
 {{- define "vermilion.validateChange" -}}
 {{- $v := .Values }}
 {{- $name := include "vermilion.fullname" . }}
-{{- $replicas := include "vermilion.replicas" . | int }}
 {{- $set := dict }}
 {{- range (lookup "apps/v1" "StatefulSet" .Release.Namespace "").items }}
   {{- $labels := .metadata.labels | default (dict) }}
@@ -107,21 +161,7 @@
   {{- include "vermilion.fail" (list "The data of" $name "belongs to the mode" $mode "and would be lost in the mode"
     (print $v.mode ".") "Install a release with another name from a backup, or copy the data with redis-migrate.") }}
 {{- end }}
-{{- $shrinks := gt (dig "spec" "replicas" 0 $set | int) $replicas }}
-{{- if not $set }}
-  {{- $shrinks = lookup "v1" "PersistentVolumeClaim" .Release.Namespace (printf "data-%s-%d" $name $replicas) }}
-{{- end }}
-{{- if and $shrinks (not $v.allowScaleDown) }}
-  {{- include "vermilion.fail" (list $name "has more servers than" (print $replicas ",") "and removing them can lose data."
-    "Follow \"Scale down\" in docs/kubernetes.md, and then set allowScaleDown.") }}
-{{- end }}
 {{- if $set }}
-  {{- range untilStep (int $set.spec.replicas) $replicas 1 }}
-    {{- $old := printf "data-%s-%d" $name . }}
-    {{- if and (eq $v.mode "durable") (lookup "v1" "PersistentVolumeClaim" $.Release.Namespace $old) }}
-      {{- fail (printf "Delete the claim %s first. A removed node can join again only with an empty volume." $old) }}
-    {{- end }}
-  {{- end }}
   {{- $tls := dig "metadata" "annotations" "vermilion/tls" "" $set | eq "true" }}
   {{- if and (ne $tls $v.tls.enabled) (has $v.mode (list "sentinel" "cluster")) }}
     {{- include "vermilion.fail" (list "tls.enabled cannot be changed in the mode" $v.mode
@@ -132,25 +172,28 @@
   {{- range $set.spec.volumeClaimTemplates }}
     {{- $size = include "vermilion.bytes" .spec.resources.requests.storage }}
   {{- end }}
-  {{- if ne $size (ternary (include "vermilion.bytes" $v.persistence.size) "" $v.persistence.enabled) }}
+  {{- $hasTemplate := and $v.persistence.enabled (not $v.persistence.existingClaim) }}
+  {{- if ne $size (ternary (include "vermilion.bytes" $v.persistence.size) "" $hasTemplate) }}
     {{- include "vermilion.fail" (list "Kubernetes cannot change persistence.enabled or persistence.size of a StatefulSet."
       "See \"Enlarge the volumes\" in docs/kubernetes.md.") }}
-  {{- end }}
-  {{- if eq $v.updateStrategy.type "RollingUpdate" }}
-    {{- include "vermilion.validateRollout" (list $ (min $replicas $set.spec.replicas)) }}
   {{- end }}
 {{- end }}
 {{- end }}
 
 {{/*
-Refuses a rollout that would stop a working server while another is down: (list $ NUMBER_OF_PODS). Kubernetes restarts
-the pods from the last to the first, and looks neither at the earlier pods nor at the disruption budget.
+Refuses a rollout that would stop a working server while another is down: (list $ STATEFULSET TEMPLATE_CHECKSUM).
+Kubernetes restarts the pods from the last to the first, and looks neither at the earlier pods nor at the disruption
+budget.
 */}}
 {{- define "vermilion.validateRollout" -}}
 {{- $ := first . }}
 {{- $down := "" }}
-{{- range until (last . | int) }}
-  {{- $pod := printf "%s-%d" (include "vermilion.fullname" $) . }}
+{{- $name := index . 1 }}
+{{- $set := lookup "apps/v1" "StatefulSet" $.Release.Namespace $name }}
+{{- $changes := ne (last .) (dig "metadata" "annotations" "vermilion/template" "" $set) }}
+{{- $restarted := min (include "vermilion.replicas" $) (dig "spec" "replicas" 0 $set) | int }}
+{{- range until (ternary $restarted 0 (and $changes (eq $.Values.updateStrategy.type "RollingUpdate"))) }}
+  {{- $pod := printf "%s-%d" $name . }}
   {{- $ready := false }}
   {{- range lookup "v1" "Pod" $.Release.Namespace $pod | dig "status" "conditions" (list) }}
     {{- $ready = or $ready (and (eq .type "Ready") (eq .status "True")) }}
@@ -180,7 +223,7 @@ the pods from the last to the first, and looks neither at the earlier pods nor a
   {{- range .env }}
     {{- if and (eq .name $new.variable) (ne $.Values.mode "standalone") }}
       {{- $secret := .valueFrom.secretKeyRef.name }}
-      {{- $old := lookup "v1" "Secret" $.Release.Namespace $secret | dig "data" $new.key "" }}
+      {{- $old := lookup "v1" "Secret" $.Release.Namespace $secret | dig "data" .valueFrom.secretKeyRef.key "" }}
       {{- if and $old (ne $old $new.value) }}
         {{- include "vermilion.fail" (list "The Secret" $new.secret "must have the same password as" (print $secret ",")
           "because the restarted pods could not log in to the others. Copy it first.") }}

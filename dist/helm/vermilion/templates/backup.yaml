@@ -17,15 +17,8 @@ spec:
     metadata:
       labels:
         {{- include "vermilion.podLabels" $backup | nindent 8 }}
-      annotations:
-        {{- $secret := dict }}
-        {{- with $values.existingSecret }}
-        {{- $secret = lookup "v1" "Secret" $.Release.Namespace . }}
-        {{- end }}
-        checksum/secret: {{ toJson $secret.data | sha256sum }}
-        {{- with .Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+      {{- $revision := dict "vermilion/revision" (toString .Values.auth.revision) }}
+      annotations: {{ merge $revision (.Values.podAnnotations | default (dict)) | toJson }}
     spec:
       {{- include "vermilion.podSpec" $backup | nindent 6 }}
       containers:
@@ -56,7 +49,7 @@ spec:
             {{- end }}
           {{- with $values.existingSecret }}
           envFrom:
-            - secretRef: {name: {{ quote . }}}
+            - secretRef: {name: {{ tpl . $ | quote }}}
           {{- end }}
           ports:
             - {name: metrics, containerPort: 9121}

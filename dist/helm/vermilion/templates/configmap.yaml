@@ -14,3 +14,7 @@ data:
     {{- /* An old pod may combine this file with its old passwords, so half of the stamp comes with the passwords. */}}
     user {{ include "vermilion.usersStamp" . | trunc 20 }}${STAMP_SUFFIX} off
     {{- end }}
+  layout: {{ include "vermilion.layout" . | quote }}
+  {{- if .Values.diagnosticMode.enabled }}
+  diagnostic: {{ .Values.diagnosticMode.pods | default (list "all") | join " " | quote }}
+  {{- end }}

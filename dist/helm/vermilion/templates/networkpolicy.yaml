@@ -17,9 +17,10 @@ spec:
               {{- include "vermilion.releaseLabels" . | nindent 14 }}
     - ports:
         - port: 6379
-        {{- if eq .Values.mode "durable" }}
+        {{- if has .Values.mode (list "durable" "sentinel") }}
         - port: 6380
-        {{- else if eq .Values.mode "sentinel" }}
+        {{- end }}
+        {{- if eq .Values.mode "sentinel" }}
         - port: 26379
         {{- end }}
       {{- if not $policy.allowExternal }}

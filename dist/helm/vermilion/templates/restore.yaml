@@ -17,7 +17,7 @@ spec:
     metadata:
       labels:
         {{- include "vermilion.podLabels" $restore | nindent 8 }}
-      annotations: {{ toJson .Values.podAnnotations }}
+      annotations: {{ include "vermilion.jobAnnotations" . }}
     spec:
       {{- include "vermilion.podSpec" $restore | nindent 6 }}
       restartPolicy: Never
@@ -27,12 +27,12 @@ spec:
           command:
             - redis-pod
             - empty
-            {{- range $tlsOptions }}
+            {{- range include "vermilion.revisionOptions" . | fromJsonArray }}
             - {{ quote . }}
             {{- end }}
-            - --servers={{ include "vermilion.addresses" . }}
             {{- if eq .Values.mode "sentinel" }}
             - --sentinels={{ include "vermilion.sentinelAddresses" . }}
+            - --master-name={{ .Values.sentinel.masterName }}
             {{- end }}
           env:
             {{- include "vermilion.nodePassword" (list . "NODE_PASSWORD") | nindent 12 }}
@@ -63,7 +63,7 @@ spec:
             {{- end }}
           {{- with $values.existingSecret }}
           envFrom:
-            - secretRef: {name: {{ quote . }}}
+            - secretRef: {name: {{ tpl . $ | quote }}}
           {{- end }}
           resources: {{ toJson $resources }}
           volumeMounts:
@@ -80,11 +80,11 @@ spec:
           emptyDir: {}
         {{- with $values.existingClaim }}
         - name: backup
-          persistentVolumeClaim: {claimName: {{ quote . }}}
+          persistentVolumeClaim: {claimName: {{ tpl . $ | quote }}}
         {{- end }}
         {{- with $values.identitySecret }}
         - name: identity
-          secret: {secretName: {{ quote . }}}
+          secret: {secretName: {{ tpl . $ | quote }}}
         {{- end }}
         {{- include "vermilion.volumes" . | nindent 8 }}
 {{- end }}

@@ -8,8 +8,8 @@
 {{- end }}
 {{- end }}
 {{- $annotations := dict }}
-{{- /* The volumes of a Raft group outlast the release, and have its users. The next release must be able to log in. */}}
-{{- if and (eq $suffix "-node") (eq $.Values.mode "durable") }}
+{{- /* The volumes outlast the release, and the next one needs the same password for the user node. */}}
+{{- if and (eq $suffix "-node") (ne $.Values.mode "standalone") }}
 {{- $_ := set $annotations "helm.sh/resource-policy" "keep" }}
 {{- end }}
 {{- if $data }}

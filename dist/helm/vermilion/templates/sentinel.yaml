@@ -8,6 +8,9 @@ metadata:
 data:
   sentinel.conf: |
     {{- include "vermilion.sentinelConfig" . | nindent 4 }}
+  layout: {{ include "vermilion.layout" . | quote }}
+---
+{{ include "vermilion.clientService" (list . "-master" .Values.sentinel.masterService $sentinel "master") }}
 ---
 apiVersion: v1
 kind: Service
@@ -17,8 +20,7 @@ spec:
   selector:
     {{- include "vermilion.selectorLabels" $sentinel | nindent 4 }}
   ports:
-    - name: sentinel
-      port: 26379
+    - {name: tcp-sentinel, appProtocol: tcp, port: 26379}
 ---
 apiVersion: v1
 kind: Service
@@ -30,8 +32,7 @@ spec:
   selector:
     {{- include "vermilion.selectorLabels" $sentinel | nindent 4 }}
   ports:
-    - name: sentinel
-      port: 26379
+    - {name: tcp-sentinel, appProtocol: tcp, port: 26379}
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -60,7 +61,7 @@ spec:
         - name: sentinel
           {{- include "vermilion.container" . | nindent 10 }}
           command:
-            {{- include "vermilion.podCommand" $sentinel | nindent 12 }}
+            {{- include "vermilion.podCommand" (list . (include "vermilion.fullname" .) "sentinel") | nindent 12 }}
           env:
             {{- include "vermilion.allPasswordsEnv" . | nindent 12 }}
             - name: POD_NAME
@@ -73,17 +74,9 @@ spec:
           ports:
             - {name: sentinel, containerPort: 26379}
             - {name: metrics, containerPort: 9121}
-            - {name: ready, containerPort: 9122}
-          startupProbe:
-            httpGet: {path: /healthz, port: metrics}
-            {{- toYaml .Values.startupProbe | nindent 12 }}
-          readinessProbe:
-            httpGet: {path: /ready, port: ready}
-            {{- toYaml .Values.readinessProbe | nindent 12 }}
-          livenessProbe:
-            exec:
-              command: {{ concat (include "vermilion.cli" . | fromJsonArray) (list "-p" "26379" "ping") | toJson }}
-            {{- toYaml .Values.livenessProbe | nindent 12 }}
+            - {name: http-probes, containerPort: 9122}
+            - {name: master, containerPort: 6380}
+          {{- include "vermilion.probes" (list . "/ready" "http-probes") | nindent 10 }}
           lifecycle:
             # Lets the service stop sending new connections first.
             preStop:
@@ -104,7 +97,9 @@ spec:
   {{- if .Values.persistence.enabled }}
   # Records which server is the master, for the time when all pods restart at once.
   volumeClaimTemplates:
-    - metadata:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata:
         name: data
       spec:
         {{- $claim := merge (dict "size" .Values.sentinel.volumeSize) .Values.persistence }}

@@ -1,15 +1,7 @@
-apiVersion: v1
-kind: Service
-metadata:
-  {{- include "vermilion.metadata" (list . "" .Values.service.annotations) | nindent 2 }}
-spec:
-  type: {{ .Values.service.type }}
-  selector:
-    {{- include "vermilion.selectorLabels" (list . "server") | nindent 4 }}
-  ports:
-    - name: redis
-      port: {{ .Values.service.port }}
-      targetPort: {{ ternary "proxy" "redis" (eq .Values.mode "durable") }}
+{{- /* Only the first shard of a durable cluster is always a member, and can tell a new client about the others. */}}
+{{- $first := list . (include "vermilion.fullname" .) "server" }}
+{{- $hasProxy := and (eq .Values.mode "durable") (not .Values.durable.shards) }}
+{{ include "vermilion.clientService" (list . "" .Values.service $first (ternary "proxy" "redis" $hasProxy)) }}
 ---
 # Gives the pods their names. They have to find each other before they can become ready.
 apiVersion: v1
@@ -21,6 +13,10 @@ spec:
   publishNotReadyAddresses: true
   selector:
     {{- include "vermilion.selectorLabels" (list . "server") | nindent 4 }}
+  # A service mesh passes only the ports that are listed here.
   ports:
-    - name: redis
-      port: 6379
+    - {name: tcp-redis, appProtocol: tcp, port: 6379}
+    {{- if has .Values.mode (list "durable" "cluster") }}
+    - {name: tcp-bus, appProtocol: tcp, port: 16379}
+    {{- end }}
+    - {name: http-metrics, appProtocol: http, port: 9121}
