@@ -163,7 +163,7 @@ func TestGroupBecomesCluster(t *testing.T) {
 	for _, line := range []string{
 		"MSET a 1 b 2", "RENAME a c", "SWAPDB 0 1", "SWAPDB 0 1", "FT.CREATE index SCHEMA n NUMERIC", "FT.DICTADD d word",
 		"HSET doc n 1", "TS.CREATE raw", "TS.CREATE avg", "TS.CREATERULE raw avg AGGREGATION avg 10", "TS.ADD raw 1 1",
-		"TS.ADD raw 20 1",
+		"TS.ADD raw 20 1", "FT.DICTADD index word", "FT.ALIASADD a1 index", "FT.ALIASADD a2 index", "FT.DICTADD e x y z",
 	} {
 		g.Must(t, strings.Fields(line)...)
 	}

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"errors"
 	"slices"
 	"strconv"
@@ -206,6 +207,10 @@ func (r *Registry) catalogRecords() (records [][][]byte) {
 	for k, stamp := range r.catalog.All() {
 		entries = append(entries, catalog.Entry{Key: k, Stamp: stamp})
 	}
+	// The nodes of a Raft group compare these records. An index and a dictionary may have the same name.
+	slices.SortFunc(entries, func(a, b catalog.Entry) int {
+		return cmp.Or(cmp.Compare(a.Name, b.Name), cmp.Compare(kindOf(a.Key), kindOf(b.Key)))
+	})
 	for chunk := range slices.Chunk(entries, stampsPerRecord) {
 		argv := resp.Args(ApplyCommand, "STAMP")
 		for _, e := range chunk {
@@ -214,6 +219,13 @@ func (r *Registry) catalogRecords() (records [][][]byte) {
 		records = append(records, argv)
 	}
 	return records
+}
+
+func kindOf(k catalog.Key) string {
+	if k.Dictionary {
+		return "dictionary"
+	}
+	return "index"
 }
 
 var errUnknownRecord = errors.New("unknown catalog record")
