@@ -254,13 +254,13 @@ func TestStamps(t *testing.T) {
 	}
 	before := stamps("auth.password=old")
 	for change, want := range map[string][2]bool{
-		"image.tag=next":                   {false, false},
-		"config.timeout=5":                 {true, false},
-		"auth.password=new":                {false, true},
+		"image.tag=next":    {false, false},
+		"config.timeout=5":  {true, false},
+		"auth.password=new": {false, true},
 		"auth.aclUsers.a.permissions=+get,auth.aclUsers.a.password=a": {false, true},
-		"auth.revision=2":                  {false, true},
-		"podAnnotations.a=b":               {false, false},
-		"replicaCount=5":                   {false, false},
+		"auth.revision=2":    {false, true},
+		"podAnnotations.a=b": {false, false},
+		"replicaCount=5":     {false, false},
 	} {
 		after := stamps(change)
 		if got := [2]bool{after[0] != before[0], after[1] != before[1]}; got != want {
