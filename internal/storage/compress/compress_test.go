@@ -242,6 +242,27 @@ func TestRetraining(t *testing.T) {
 	}
 }
 
+// Two goroutines may train one right after the other. The second round must not hide a later change of the values.
+func TestRoundWithoutNewValues(t *testing.T) {
+	u := newUser()
+	first := records(1)
+	for u.rounds < 4 {
+		u.feed(maxSampleBytes/2, first)
+	}
+	for range 2 {
+		var sample Trainer
+		for !sample.full() {
+			value := first(u.r)
+			sample.Observe(value, len(value))
+		}
+		u.TakeSamples(&sample)
+		u.train()
+	}
+	if ratio := u.feed(2<<20, records(2)); ratio > 0.3 {
+		t.Errorf("the ratio of another kind stays at %.2f", ratio)
+	}
+}
+
 func TestConcurrentUse(t *testing.T) {
 	d := newDictionary(trained().data)
 	var group sync.WaitGroup

@@ -131,7 +131,7 @@ func (t *Trainer) Train(current *Dictionary, older ...*Dictionary) *Dictionary {
 	return chosen
 }
 
-// endRound starts a pause and returns the samples, or returns nil if there are too few.
+// endRound takes the samples, or returns nil if there are too few.
 func (t *Trainer) endRound() [][]byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -139,6 +139,16 @@ func (t *Trainer) endRound() [][]byte {
 	if len(samples) < minSamples {
 		return nil
 	}
+	if t.seen.plain != 0 { // otherwise the samples are from TakeSamples, and say nothing about new values
+		t.startPause()
+	}
+	t.samples = nil
+	t.sampleBytes = 0
+	return samples
+}
+
+// startPause keeps the ratio of the round, by which Observe notices a new kind of value. t.mu must be held.
+func (t *Trainer) startPause() {
 	if t.drifted() { // a new kind of value may need several rounds to become a sizable part of the dataset
 		t.pause = 0
 	}
@@ -146,9 +156,6 @@ func (t *Trainer) endRound() [][]byte {
 	t.seen = tally{}
 	t.pause = min(max(2*t.pause, minPause), maxPause)
 	t.skip = min(t.pause, 64*t.sampleBytes) // a short round is weak evidence
-	t.samples = nil
-	t.sampleBytes = 0
-	return samples
 }
 
 func choose(samples [][]byte, current *Dictionary, older []*Dictionary) *Dictionary {
