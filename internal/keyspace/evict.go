@@ -55,6 +55,9 @@ func (s *Space) Evict(w *Worker, excessBytes func() int64) bool {
 			s.helpFree(w)
 			continue
 		}
+		if s.Hidden != nil && s.DropHidden != nil && s.DropHidden(w) {
+			continue
+		}
 		if policy == config.NoEviction {
 			return false
 		}

@@ -59,6 +59,34 @@ func (db *DB) VisibleLen(w *Worker) int {
 	return max(n, 0) // n can be negative if keys were added between the counts
 }
 
+// FindHiddenKeys returns a database that has keys in a hidden slot that matches, and that slot, or nil. It locks the
+// stripes itself.
+func (s *Space) FindHiddenKeys(w *Worker, matches func(slot int) bool) (db *DB, slot int) {
+	for i := range s.stripes {
+		w.LockStripe(i)
+		db, slot = s.findHiddenKeysIn(i, matches)
+		w.Unlock()
+		if db != nil {
+			break
+		}
+	}
+	return db, slot
+}
+
+func (s *Space) findHiddenKeysIn(stripe int, matches func(slot int) bool) (*DB, int) {
+	for _, db := range s.dbs {
+		if db.counts[stripe].tables[keyTable].entries == 0 {
+			continue
+		}
+		for slot := stripe; slot < len(db.partitions); slot += len(s.stripes) {
+			if s.isHiddenSlot(slot) && db.SlotLen(slot) != 0 && matches(slot) {
+				return db, slot
+			}
+		}
+	}
+	return nil, 0
+}
+
 // EachInSlot visits up to limit entries of a slot. visit must not change anything.
 func (db *DB) EachInSlot(w *Worker, slot, limit int, visit func(e entry.Entry)) {
 	if invariants.Enabled {

@@ -88,6 +88,10 @@ type Space struct {
 	// exclusively.
 	Hidden func(slot int) bool
 
+	// DropHidden, if not nil, deletes some keys of hidden slots, and reports whether it has. Evict calls it until it
+	// returns false before evicting any other key.
+	DropHidden func(w *Worker) bool
+
 	// Migrating, if not nil, reports whether another node is, or is about to be, responsible for expiry in a slot.
 	// Expired keys and elements in such a slot are treated as missing but not deleted. It is written with the gate held
 	// exclusively.

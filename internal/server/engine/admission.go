@@ -42,12 +42,13 @@ const (
 
 	// The remaining conditions occur only in a Raft group; see group.go.
 
-	NotLeader       // this node does not execute the group's commands
-	DataUnconfirmed // the data may be incomplete or uncommitted, so it is not served or saved; set by any goroutine
-	LogFull         // writes wait until more of the earlier ones have committed; set by any goroutine
-	leaseLapsed     // commands may have to wait for the lease; set by any goroutine; see group_lease.go
-	hasOffers       // SlotMap.Uncertain is not empty
-	actsAsCluster   // the group answers as a cluster; see group_cluster.go
+	NotLeader        // this node does not execute the group's commands
+	DataUnconfirmed  // the data may be incomplete or uncommitted, so it is not served or saved; set by any goroutine
+	LogFull          // writes wait until more of the earlier ones have committed; set by any goroutine
+	leaseLapsed      // commands may have to wait for the lease; set by any goroutine; see group_lease.go
+	hasOffers        // SlotMap.Uncertain is not empty
+	MistakenForShard // a cluster sends clients to this group, which is not its shard; set by any goroutine
+	actsAsCluster    // the group answers as a cluster; see group_cluster.go
 )
 
 // Set sets or clears the given conditions.

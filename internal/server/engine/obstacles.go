@@ -13,18 +13,20 @@ type Obstacles uint16
 
 // The obstacles, in the order in which processCommand in Redis checks them.
 const (
-	notLeading      Obstacles = 1 << iota // this node of a Raft group does not execute the group's commands
-	yielding                              // this master has lost data in a restart
-	OutOfMemory                           // the loop's last eviction could not get below maxmemory
-	DiskError                             // the data cannot be persisted
-	TooFewReplicas                        // min-replicas-to-write forbids writes
-	ReadOnlyReplica                       // this replica accepts no writes
-	StaleReplica                          // this replica may not serve its data
-	loadingData                           // the data is being loaded
-	busyScript                            // a slow script is running
+	notLeading       Obstacles = 1 << iota // this node of a Raft group does not execute the group's commands
+	mistakenForShard                       // this leader would answer in the place of a cluster's lost shard
+	yielding                               // this master has lost data in a restart
+	OutOfMemory                            // the loop's last eviction could not get below maxmemory
+	DiskError                              // the data cannot be persisted
+	TooFewReplicas                         // min-replicas-to-write forbids writes
+	ReadOnlyReplica                        // this replica accepts no writes
+	StaleReplica                           // this replica may not serve its data
+	loadingData                            // the data is being loaded
+	busyScript                             // a slow script is running
 
 	anyObstacle    = ^Obstacles(0)
-	writeObstacles = notLeading | yielding | OutOfMemory | DiskError | TooFewReplicas | ReadOnlyReplica
+	writeObstacles = notLeading | mistakenForShard | yielding | OutOfMemory | DiskError | TooFewReplicas |
+		ReadOnlyReplica
 )
 
 // Refusal returns the error for the first of the given obstacles that keeps the session from running a command now, or
@@ -53,6 +55,7 @@ func (l *Loop) obstacles() (present Obstacles) {
 		}
 	}
 	add(notLeading, active&NotLeader != 0)
+	add(mistakenForShard, active&(MistakenForShard|NotLeader) == MistakenForShard)
 	add(yielding, active&Yielding != 0)
 	add(OutOfMemory, active&(HasMaxmemory|ScriptBusy) == HasMaxmemory && l.OverMaxmemory)
 	add(DiskError, active&(RDBFailed|AOFFailed) != 0)
@@ -69,6 +72,8 @@ func (s *Session) refusalFor(row *cmdtable.Row, obstacle Obstacles) string {
 	switch {
 	case obstacle == notLeading:
 		return cmp.Or(hooks.Group.Refuse(s, s.dataAccess(row)), s.refuseIfUsersStale(row))
+	case obstacle == mistakenForShard && s.dataAccess(row) >= ReadsData:
+		return "CLUSTERDOWN This Raft group is not the shard that a cluster expects at this address. See RAFT STATUS."
 	case obstacle == yielding:
 		return s.refuseWhileYielding(row)
 	case obstacle == OutOfMemory && s.DeniedOnOOM(row):

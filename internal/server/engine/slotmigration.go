@@ -13,6 +13,8 @@ type Importer interface {
 	// Failed is called when one of the session's commands has failed, which means that the imported keys differ from
 	// the source's.
 	Failed()
+	// Refusal returns the error for the session's writes once the import cannot succeed, and otherwise "".
+	Refusal() string
 	// Leave is called when the session closes. It is called on the session's loop inside the gate, or with the gate
 	// held exclusively.
 	Leave()
@@ -50,6 +52,10 @@ func (s *Session) exemptFromACL(row *cmdtable.Row) bool {
 func (l *Loop) callImported(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 	if l.Slot < 0 || !s.Roles.Importer.Imports(l.Slot) {
 		s.reject(c, row, errNotImported)
+		return
+	}
+	if text := s.Roles.Importer.Refusal(); text != "" {
+		s.reject(c, row, text)
 		return
 	}
 	l.setFromMaster(true)

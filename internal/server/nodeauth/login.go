@@ -33,6 +33,9 @@ type Cluster struct {
 	Name string
 	// Knows reports whether a key belongs to a node of the cluster. Only the answerer uses it.
 	Knows func(key []byte) bool
+	// Callee is the name of the group that the caller has dialed, or "". A node of that group can log in with a
+	// password even if it has no Cluster, so that it can be told of its mistake.
+	Callee string
 	// Expected holds the keys that the caller knows for the group that it has dialed.
 	Expected [][]byte
 	// AcceptsStranger lets the caller give the first proof of a password to a node with another key.
@@ -74,6 +77,7 @@ const (
 type introduction struct {
 	Group     string `json:"group"`
 	Cluster   string `json:"cluster,omitempty"` // set for a login as a node of the cluster
+	Callee    string `json:"callee,omitempty"`
 	ID        uint64 `json:"id"`
 	Key       []byte `json:"key"`
 	Signature []byte `json:"signature"`
@@ -89,6 +93,7 @@ type proofs struct {
 // login is one side of the protocol.
 type login struct {
 	Node
+	role         string
 	conn         *tls.Conn
 	binding      []byte
 	mine, theirs introduction
@@ -207,7 +212,7 @@ func (n Node) introduce(conn *tls.Conn, role, otherRole string) (*login, error) 
 	if err != nil {
 		return nil, err
 	}
-	l := &login{Node: n, conn: conn, binding: binding}
+	l := &login{Node: n, role: role, conn: conn, binding: binding}
 	if role == caller {
 		err = l.sendIntroduction(role)
 	}
@@ -221,14 +226,29 @@ func (n Node) introduce(conn *tls.Conn, role, otherRole string) (*login, error) 
 		return nil, err
 	}
 	switch t := &l.theirs; {
-	case t.Cluster != l.mine.Cluster:
+	case t.Cluster != l.mine.Cluster && l.strayGroup() == "":
 		return nil, Refusal(fmt.Sprintf("its raft-cluster is '%s', not '%s'", t.Cluster, l.mine.Cluster))
-	case t.Group != n.Group && t.Cluster == "":
+	case t.Group != n.Group && !l.viaCluster():
 		return nil, Refusal(fmt.Sprintf("its raft-group is '%s', not '%s'", t.Group, n.Group))
 	case len(t.Key) != ed25519.PublicKeySize || !ed25519.Verify(t.Key, l.statement(otherRole), t.Signature):
 		return nil, Refusal("its signature is not valid for this connection, which may have been intercepted")
 	}
 	return l, nil
+}
+
+func (l *login) viaCluster() bool { return l.mine.Cluster != "" || l.theirs.Cluster != "" }
+
+// strayGroup returns the answerer's group if the caller expects that group in its cluster, but the answerer has no
+// Cluster. Otherwise it returns "". Both ends knew that name before, so neither derives keys for the other's salts.
+func (l *login) strayGroup() string {
+	from, to := &l.mine, &l.theirs
+	if l.role == answerer {
+		from, to = to, from
+	}
+	if from.Cluster == "" || to.Cluster != "" || from.Callee != to.Group {
+		return ""
+	}
+	return to.Group
 }
 
 // sendIntroduction introduces this end. The caller decides whether the login is one within the cluster.
@@ -244,6 +264,7 @@ func (l *login) sendIntroduction(role string) error {
 		return l.send(l.mine)
 	case role == caller:
 		accepted = l.Cluster.Expected
+		l.mine.Callee = l.Cluster.Callee
 	case l.Cluster.Knows(l.theirs.Key):
 		accepted = [][]byte{l.theirs.Key}
 	}
@@ -258,7 +279,9 @@ func (l *login) sendIntroduction(role string) error {
 // prove returns the proof of a password by the end with a role.
 func (l *login) prove(p *Password, role string) []byte {
 	salt := l.Group
-	if l.mine.Cluster != "" {
+	if stray := l.strayGroup(); stray != "" {
+		salt = stray
+	} else if l.viaCluster() {
 		salt = "cluster " + l.mine.Cluster // the name of a group has no spaces
 	}
 	mac := hmac.New(sha256.New, p.key(salt))
@@ -292,7 +315,7 @@ func (l *login) finish(password *Password) Peer {
 	if password != nil {
 		password.holders.Store(string(l.theirs.Key), true)
 	}
-	viaCluster := l.mine.Cluster != ""
+	viaCluster := l.viaCluster()
 	if !viaCluster && l.Keys.learn(&l.theirs) {
 		_ = l.Keys.Save() // the owner of the Keyring tries again, and reports the error
 	}

@@ -81,7 +81,9 @@ func (b *Bus) self(l *link) nodeauth.Node {
 	if l.address == "" {
 		n.Cluster = b.cluster
 	} else if l.shard != nil {
-		n.Cluster = &nodeauth.Cluster{Name: b.cluster.Name, Expected: l.shard.Keys, AcceptsStranger: l.shard.MayBeNew}
+		n.Cluster = &nodeauth.Cluster{
+			Name: b.cluster.Name, Callee: l.shard.Name, Expected: l.shard.Keys, AcceptsStranger: l.shard.MayBeNew,
+		}
 	}
 	return n
 }

@@ -24,6 +24,7 @@ type Target struct {
 
 // Shard describes the group of a Target in a cluster.
 type Shard struct {
+	Name string   // its raft-group, or ""; see nodeauth.Cluster.Callee
 	Keys [][]byte // of its nodes, as far as they are known
 	// MayBeNew allows a node with another key, which then gets a proof of the password before it has given one.
 	MayBeNew bool

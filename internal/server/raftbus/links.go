@@ -130,7 +130,7 @@ func (b *Bus) whyObsolete(l *link) string {
 // trusts reports whether the key of a peer suffices for the kind of login that it has made.
 func (b *Bus) trusts(p nodeauth.Peer) bool {
 	if p.ViaCluster {
-		return b.cluster.Knows(p.Key)
+		return b.cluster != nil && b.cluster.Knows(p.Key)
 	}
 	return b.currentKeys().Trusts(p)
 }

@@ -42,6 +42,9 @@ func (s *Shard) found(args []string) error {
 		return errors.New("the first shard of a durable cluster takes all slots, with CLUSTER ADDSLOTSRANGE 0 16383; " +
 			"the others get theirs by migration")
 	}
+	if s.isMistaken() {
+		return errMistaken
+	}
 	if err := s.checkOutsider(); err != nil {
 		return err
 	}

@@ -312,3 +312,20 @@ func (a authority) MarkTrimmed(w *keyspace.Worker, slots []int) {
 		_ = a.propose(w, record{Trimmed: trimmed.Ranges()}) // if this node no longer leads, the next leader trims again
 	}
 }
+
+// dropCopies implements keyspace.Space.DropHidden. At maxmemory, the keys that their owner has too are the first to go,
+// so an import that does not fit costs this shard none of its own.
+func (s *Shard) dropCopies(w *keyspace.Worker) bool {
+	t := s.tenure.Load()
+	return t != nil && s.mover.DropCopies(w, t.holdsCopy)
+}
+
+// holdsCopy reports whether the keys in a hidden slot are known to be copies. The caller must be inside the gate.
+func (t *tenure) holdsCopy(slot int) bool {
+	for imp := range t.imports {
+		if imp.Move().Slots.Has(slot) {
+			return true
+		}
+	}
+	return t.leader.MayTrim(slot)
+}

@@ -22,6 +22,7 @@ type introduction struct {
 	Cluster string
 	Shard   slottable.ShardID
 	Group   group
+	Callee  string // the raft-group that the caller expects at this address
 }
 
 // A poll asks for a report.
@@ -74,6 +75,12 @@ func (s *Shard) servePolls(c *raftbus.Conn) error {
 	var from introduction
 	if err := c.Request(&from); err != nil {
 		return err
+	}
+	if from.Callee == s.engine.Cfg.RaftGroup {
+		s.notePoll()
+	}
+	if s.name == "" {
+		return errors.New("it runs without raft-cluster")
 	}
 	t, leader, err := s.leadingTenure()
 	if t != nil {

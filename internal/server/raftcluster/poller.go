@@ -97,7 +97,7 @@ func (c *contact) keepPolling() {
 		pause := c.timeout / 10
 		if attempt > len(g.Nodes) && time.Since(lastAnswer) > downTimeouts*c.timeout {
 			c.markDown(err)
-			pause = c.timeout / 2
+			pause = c.timeout / time.Duration(2*max(len(g.Nodes), 1)) // each node gets two calls per timeout
 		}
 		select {
 		case <-c.ctx.Done():
@@ -146,8 +146,8 @@ func (c *contact) pollAt(g *group, attempt int, answered func()) error {
 	defer watchdog.Stop()
 	st := c.state.Load()
 	// A node that has replaced all known ones cannot prove who it is, unless one side shows the password first.
-	to := raftbus.Target{Address: address, Shard: &raftbus.Shard{Keys: g.Keys, MayBeNew: g.Down}}
-	conn, err := c.bus.Dial(ctx, to, pollService, introduction{st.Table.Cluster, st.Table.Self, c.ownGroup(st)})
+	to := raftbus.Target{Address: address, Shard: &raftbus.Shard{Name: g.Name, Keys: g.Keys, MayBeNew: g.Down}}
+	conn, err := c.bus.Dial(ctx, to, pollService, introduction{st.Table.Cluster, st.Table.Self, c.ownGroup(st), g.Name})
 	if err == nil {
 		defer conn.Close()
 		watchdog.Stop()

@@ -60,6 +60,7 @@ type Shard struct {
 	state    atomic.Pointer[state]
 	tenure   atomic.Pointer[tenure] // nil unless this node leads a shard; written with the gate held exclusively
 	layout   atomic.Pointer[cachedLayout]
+	mistaken mistakenIdentity
 
 	published       []messages   // by event loop: the messages of the current turn
 	droppedMessages atomic.Int64 // that may not have reached another shard
@@ -77,6 +78,7 @@ func New(e *engine.Engine, sub Subsystems) *Shard {
 	s.proposer = s.group.Shared.Register("slots", kind{s})
 	s.group.Shard = s
 	e.Bind(map[string]engine.Handler{"raft|accept-loss": s.operation(s.acceptLoss)})
+	s.bus.Handle(pollService, raftbus.Shards, s.servePolls)
 	if s.name == "" {
 		return s
 	}
@@ -84,9 +86,9 @@ func New(e *engine.Engine, sub Subsystems) *Shard {
 	e.Hooks.DialPeer = s.dialPeer
 	e.Hooks.RoleChanged = append(e.Hooks.RoleChanged, s.roleChanged)
 	s.mover.Authority = authority{s}
+	e.Space.DropHidden = s.dropCopies
 	s.group.Discovery.Cluster = s
 	s.bus.OpenToCluster(s.name, s.knowsKey)
-	s.bus.Handle(pollService, raftbus.Shards, s.servePolls)
 	s.bus.Handle(seedService, raftbus.Shards, s.serveSeed)
 	s.bus.Handle(peerService, raftbus.Shards, s.servePeer)
 	s.forwardMessages(sub.Broker)

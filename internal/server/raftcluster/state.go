@@ -258,6 +258,7 @@ func (k kind) install(st *state) {
 		k.group.Exit(fmt.Errorf("its group is a shard of a cluster; start it with 'raft-cluster %s'", st.Name))
 	}
 	k.state.Store(st)
+	k.reviewIdentity()
 	k.engine.Space.InCluster = st.Table != nil
 	if t := k.tenure.Load(); t != nil {
 		signal(t.changed)

@@ -8,6 +8,7 @@ import (
 
 	"vermilion/internal/layout"
 	"vermilion/internal/observe/infotext"
+	"vermilion/internal/server/engine"
 	"vermilion/internal/server/raftbus"
 	"vermilion/internal/slottable"
 )
@@ -15,6 +16,9 @@ import (
 // Problem implements raftnode.Shard. Only the leader knows why a shard is down, and how the shards differ.
 func (s *Shard) Problem() string {
 	st, t := s.state.Load(), s.tenure.Load()
+	if s.isMistaken() && s.engine.Conditions.Any(engine.MistakenForShard) {
+		return errMistaken.Error()
+	}
 	if s.name == "" || st.history == "" { // the node has not loaded the group's state
 		return ""
 	}

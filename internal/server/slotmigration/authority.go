@@ -168,8 +168,8 @@ func (imp *Import) Err() error {
 	if imp.session.IsClosed() { // this node may already have told the source that it will never take the slots
 		return FailureReason("Connection lost to source")
 	}
-	if imp.broken.Load() {
-		return errBroken
+	if reason := imp.broken.Load(); reason != nil {
+		return *reason
 	}
 	return nil
 }

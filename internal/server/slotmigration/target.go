@@ -20,14 +20,15 @@ import (
 //
 // It is used either with the gate held exclusively, or on the session's event loop with the gate held in shared mode.
 type Import struct {
-	manager  *Manager
-	task     *task
-	session  *engine.Session
-	broken   atomic.Bool // the imported keys differ from the source's; any worker may set it
-	PausedAt int64       // when the source reported its write pause, or 0; set by the Authority, on its own clock
+	manager *Manager
+	task    *task
+	session *engine.Session
+	broken  atomic.Pointer[FailureReason] // see invalidate
+	// PausedAt is when the source reported its write pause, or 0. The Authority sets it, on its own clock.
+	PausedAt int64
 }
 
-// importOf returns the import session for slot, or nil. The gate must be held exclusively.
+// importOf returns the import session for slot, or nil. The caller must be inside the gate.
 func (m *Manager) importOf(slot int) *Import {
 	for _, imp := range m.imports {
 		if imp.task.Slots.Has(slot) {
@@ -43,7 +44,18 @@ func (imp *Import) Imports(slot int) bool {
 }
 
 // Failed implements engine.Importer.
-func (imp *Import) Failed() { imp.broken.Store(true) }
+func (imp *Import) Failed() { imp.invalidate(errBroken) }
+
+// Refusal implements engine.Importer.
+func (imp *Import) Refusal() string {
+	if reason := imp.broken.Load(); reason != nil {
+		return "ERR " + reason.Error()
+	}
+	return ""
+}
+
+// invalidate records the first reason why the imported keys differ from the source's. Any worker may call it.
+func (imp *Import) invalidate(reason FailureReason) { imp.broken.CompareAndSwap(nil, &reason) }
 
 // Leave implements engine.Importer.
 func (imp *Import) Leave() {
@@ -53,7 +65,9 @@ func (imp *Import) Leave() {
 	imp.manager.mu.Lock()
 	hasResult := imp.task.phase >= phaseSucceeded // the task already has a result
 	imp.manager.mu.Unlock()
-	if !hasResult {
+	if reason := imp.broken.Load(); reason != nil && !hasResult {
+		imp.manager.setPhase(imp.task, phaseFailed, reason.Error())
+	} else if !hasResult {
 		imp.manager.setPhase(imp.task, phaseFailed, "Connection lost to source. Run CLUSTER GETSLOTMIGRATIONS there "+
 			"for details.")
 	}
@@ -153,6 +167,8 @@ const (
 	errNoJob  = "ERR No such slot migration job"
 	errBroken = FailureReason("A command of the migration has failed, or a client has changed its keys on " +
 		"the target")
+	errTargetFull = FailureReason("OOM: the target has reached maxmemory, and evicts no keys for an import. Raise " +
+		"its maxmemory, or move fewer slots")
 )
 
 // CheckedImport returns the import session of s if it is intact and belongs to the task named by argument 3. Otherwise
@@ -162,8 +178,8 @@ func CheckedImport(s *engine.Session, c *command.Ctx) *Import {
 	switch {
 	case !ok || len(c.Args) != 5 || imp.task.ID != string(c.Args[3]) || imp.task.committed:
 		c.Error(errNoJob)
-	case imp.broken.Load():
-		c.Buf = append(c.Buf, imp.Refuse(errBroken)...)
+	case imp.broken.Load() != nil:
+		c.Buf = append(c.Buf, imp.Refuse(*imp.broken.Load())...)
 	default:
 		return imp
 	}
@@ -212,7 +228,7 @@ func (m *Manager) afterStall(w *keyspace.Worker, _ time.Duration) {
 // too, with commands such as CLUSTER FLUSHSLOT. Such a change invalidates the import.
 func (imp *Import) Changed(w *keyspace.Worker, _ *keyspace.DB, k keyspace.Key, _ bool) {
 	if !w.FromMaster && imp.task.Slots.Has(w.Space().SlotOf(k)) {
-		imp.broken.Store(true)
+		imp.invalidate(errBroken)
 	}
 }
 
@@ -242,8 +258,8 @@ func (m *Manager) abortInvalidImports(w *keyspace.Worker) {
 			m.AbortImport(w, t.ID, errDemoted)
 		case err != nil:
 			m.AbortImport(w, t.ID, FailureReason("The source can no longer migrate the slots: "+err.Error()))
-		case imp.broken.Load():
-			m.AbortImport(w, t.ID, errBroken)
+		case imp.broken.Load() != nil:
+			m.AbortImport(w, t.ID, *imp.broken.Load())
 		// This node has not finished the source's last command, so the source's silence does not count as a timeout.
 		case imp.session.IsPostponed() || imp.session.Blocked != nil:
 		case idle > int64(m.cfg.ReplTimeout):

@@ -120,3 +120,21 @@ func (m *Manager) paceTrim() bool {
 	awaitCommit := m.changes.CommitWaiter()
 	return awaitCommit()
 }
+
+// DropCopies frees memory by deleting some keys of a hidden slot for which isCopy is true, and reports whether it has
+// found any. An import of that slot fails, so the Authority must check Import.Err when it decides. w must be inside the
+// gate, and hold no stripe locks.
+func (m *Manager) DropCopies(w *keyspace.Worker, isCopy func(slot int) bool) bool {
+	db, slot := m.space.FindHiddenKeys(w, isCopy)
+	if db == nil {
+		return false
+	}
+	if imp := m.importOf(slot); imp != nil {
+		imp.invalidate(errTargetFull)
+	}
+	before := w.Dirty
+	for cursor, more := uint64(0), true; more && w.Dirty == before; {
+		cursor, more = db.EmptySlotStep(w, slot, cursor, trimStep)
+	}
+	return true
+}
