@@ -44,16 +44,26 @@ func newScript(t *testing.T, shards ...string) *script {
 	_, err = catalog.PutConfig(t.Context(), format.Config{Sources: []string{"script:6379"}})
 	check(t, err)
 	for _, shard := range shards {
-		var file bytes.Buffer
-		w := rdb.NewWriter(&file, rdb.WriteOptions{Version: rdb.VersionMin}) // too old for TestDeadlines
-		w.Header(rdb.Info{Version: "7.0.0"})
-		check(t, w.End())
-		base := format.Base{Shard: shard, Position: format.Position{ID: idOf(shard)}, Time: s.start}
-		_, err := s.writer.PutBase(t.Context(), base, &file)
-		check(t, err)
-		s.tips[shard] = format.Mark{Time: s.start}
+		s.base(shard, 0)
 	}
 	return s
+}
+
+// base adds a base at the shard's offset, in which the keys have the value 1. The log goes on from there.
+func (s *script) base(shard string, second int, keys ...string) {
+	var file bytes.Buffer
+	w := rdb.NewWriter(&file, rdb.WriteOptions{Version: rdb.VersionMin}) // too old for TestDeadlines
+	w.Header(rdb.Info{Version: "7.0.0"})
+	for _, key := range keys {
+		w.Key(rdb.NewKey([]byte(key), rdb.TypeString))
+		w.Int(1)
+	}
+	check(s.t, w.End())
+	tip := format.Mark{Offset: s.tips[shard].Offset, Time: s.at(second)}
+	base := format.Base{Shard: shard, Position: format.Position{ID: idOf(shard), Offset: tip.Offset}, Time: tip.Time}
+	_, err := s.writer.PutBase(s.t.Context(), base, &file)
+	check(s.t, err)
+	s.tips[shard] = tip
 }
 
 func idOf(shard string) string { return fmt.Sprintf("%040x", shard) }
@@ -86,13 +96,18 @@ func (s *script) log(shard string, second int, commands ...string) {
 
 // claim records that a shard has a range of slots at the end of its log. Each claim of new slots needs a higher epoch.
 func (s *script) claim(shard string, epoch uint64, first, last int, imports ...format.Import) {
+	s.queueClaim(shard, epoch, first, last, imports...)
+	s.log(shard, int(s.tips[shard].Time.Sub(s.start).Seconds())+1)
+}
+
+// queueClaim is like claim, but leaves it to the next segment to store the claim.
+func (s *script) queueClaim(shard string, epoch uint64, first, last int, imports ...format.Import) {
 	tip := s.tips[shard]
 	s.sequence++
 	s.claims[shard] = append(s.claims[shard], format.Claim{
 		Start: tip.Offset, End: tip.Offset, Period: format.Period{From: tip.Time, To: tip.Time}, Sequence: s.sequence,
 		Node: shard, Peers: []string{"a", "b"}, Epoch: epoch, Slots: format.SlotRanges{{first, last}}, Imports: imports,
 	})
-	s.log(shard, int(tip.Time.Sub(s.start).Seconds())+1)
 }
 
 // newClusterScript returns a repository in which shard a has the slots below split, and b the others.
