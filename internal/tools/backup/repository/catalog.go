@@ -212,6 +212,13 @@ func (c *Catalog) LeadsTo(earlier, p Position) bool {
 	return ok && earlier.Offset <= limit
 }
 
+// PrecedesBackup reports whether the repository has nothing of p's shard up to p, and so p is not in a gap either.
+func (c *Catalog) PrecedesBackup(p Position) bool {
+	shard, _ := c.shardAndTime(p)
+	i := slices.IndexFunc(c.Objects, func(o Object) bool { return c.timelines[o.ID].last().Shard == shard })
+	return i >= 0 && c.LeadsTo(Position{ID: c.Objects[i].ID}, p) && len(c.pieces(p)) == 0
+}
+
 // Needs returns the base and the segments that a restore to p reads.
 func (c *Catalog) Needs(p Position) (objects []Object) {
 	base, chain, end := c.route(p)

@@ -63,6 +63,12 @@ func (a *arrivals) endOfImport(args [][]byte) (slots layout.SlotSet, isComplete 
 	return slots, false
 }
 
+// readArrivals reads what the repository has of the log between the claims on both sides of a shard's cut.
+func (s *selection) readArrivals(sh *shard) (*arrivals, error) {
+	a := &arrivals{cut: sh.Position.Offset, jobs: map[string]layout.SlotSet{}}
+	return a, s.scan(sh, s.logStart(sh), sh.after.Start, nil, a.add)
+}
+
 // takeArrivals takes the pending slots that a shard had received by its cut, and removes them from pending.
 func (s *selection) takeArrivals(sh *shard, shards []*shard, pending *layout.SlotSet) error {
 	slots := s.mayHaveArrived(sh, shards)
@@ -70,8 +76,8 @@ func (s *selection) takeArrivals(sh *shard, shards []*shard, pending *layout.Slo
 	if slots.Len() == 0 {
 		return nil
 	}
-	a := &arrivals{cut: sh.Position.Offset, jobs: map[string]layout.SlotSet{}}
-	if err := s.scan(sh, sh.claim.End, sh.after.Start, nil, a.add); err != nil {
+	a, err := s.readArrivals(sh)
+	if err != nil {
 		return err
 	}
 	slots.RemoveAll(&a.later)
@@ -95,7 +101,7 @@ func (s *selection) takeArrivals(sh *shard, shards []*shard, pending *layout.Slo
 
 // mayHaveArrived returns the slots of the claim after a shard's cut that takeArrivals has to look for in its log.
 func (s *selection) mayHaveArrived(sh *shard, shards []*shard) (slots layout.SlotSet) {
-	if s.skipsPayloads || sh.claim.End >= sh.Position.Offset || !s.hasLogBetweenClaims(sh) {
+	if s.skipsPayloads || sh.claim.End >= sh.Position.Offset || !s.hasLogToNextClaim(sh) {
 		return slots
 	}
 	slots = sh.after.Slots.Set()
@@ -110,6 +116,18 @@ func (s *selection) mayHaveArrived(sh *shard, shards []*shard) (slots layout.Slo
 	return slots
 }
 
+// logStart returns the offset of a shard's claim, or that of its base if no log leads from the claim to the cut.
+func (s *selection) logStart(sh *shard) int64 {
+	if s.catalog.HasLog(sh.claim.End, sh.Position) {
+		return sh.claim.End
+	}
+	return sh.Base.End
+}
+
+func (s *selection) hasLogToNextClaim(sh *shard) bool {
+	return sh.after != nil && s.catalog.HasLog(sh.Position.Offset, sh.at(sh.after.Start))
+}
+
 func (s *selection) hasLogBetweenClaims(sh *shard) bool {
 	return sh.after != nil && s.catalog.HasLog(sh.claim.End, sh.at(sh.after.Start))
 }
@@ -118,7 +136,7 @@ func (s *selection) hasLogBetweenClaims(sh *shard) bool {
 // Each key is then in exactly one of the shards. The source can still have some, which a FLUSHALL has removed later.
 // slots are those that the target has received nothing of after its cut.
 func (s *selection) takeFromBoth(source, target *shard, slots layout.SlotSet, pending *layout.SlotSet) error {
-	if source == target || !s.hasLogBetweenClaims(source) {
+	if source == target || !s.hasLogBetweenClaims(source) || !s.hasLogBetweenClaims(target) {
 		return nil
 	}
 	owned := source.claim.Owned()

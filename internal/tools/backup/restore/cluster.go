@@ -22,6 +22,10 @@ import (
 //     through deletions, whichever way it is migrated.
 //  4. At the last claim of any shard that has it, or from both ends of a repository.Import; see migration.go.
 //
+// A master is also asked while the writer waits for its base, so a claim can be older than the log. Rules 1 and 2 then
+// read the log from the base on. Rule 4 passes over a claim from before the first base of a shard, because the last
+// recorded state of its slots is at their former owner.
+//
 // Times only choose the cuts. Among the claims before the cuts, the one with the highest sequence number is the newest.
 
 // maxSkew is how much earlier than the others a shard's log may end without a warning.
@@ -214,11 +218,15 @@ func (s *selection) takeAtCut(sh *shard, slots layout.SlotSet, pending *layout.S
 		return err
 	}
 	if offset == sh.Position.Offset && sh.after != nil { // a slot without keys leaves no deletions
-		s.warn("%s may have been changing their owner, and lack the writes of any other shard than %s",
-			describe(slots), sh.Shard)
+		s.warnOfOtherOwner(sh, slots)
 	}
 	pending.RemoveAll(&slots)
 	return s.take(sh, offset, slots)
+}
+
+func (s *selection) warnOfOtherOwner(sh *shard, slots layout.SlotSet) {
+	s.warn("%s may have been changing their owner, and lack the writes of any other shard than %s",
+		describe(slots), sh.Shard)
 }
 
 // take restores slots from a shard at an offset. Each position costs a replay, so it looks for a part that has it.

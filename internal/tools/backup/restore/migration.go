@@ -31,16 +31,24 @@ func (s *selection) firstDeletion(sh *shard, slots *layout.SlotSet) (int64, erro
 }
 
 // roundTrips returns the slots that may have been away at the cut, although the claims on both sides of it have them.
-// Their return would have changed the epoch, and left traces in the log.
+// Their return would have changed the epoch, and left traces in the log after the cut. Without reading that log it
+// doubts all slots, so that list offers no time that a restore refuses.
 func (s *selection) roundTrips(sh *shard) (slots layout.SlotSet, _ error) {
-	if sh.after.Epoch == sh.claim.Epoch || s.skipsPayloads {
+	if sh.after.Epoch == sh.claim.Epoch {
 		return slots, nil
 	}
-	if !s.hasLogBetweenClaims(sh) {
+	if s.skipsPayloads || !s.hasLogToNextClaim(sh) {
 		return sh.claim.Slots.Set(), nil
 	}
+	if !s.hasLogBetweenClaims(sh) { // the log may have only the end of an import
+		a, err := s.readArrivals(sh)
+		if err != nil {
+			return slots, err
+		}
+		slots = a.later
+	}
 	commands := []string{"restore", "restore-asking", "trimslots", "cluster", "replconf"}
-	err := s.scan(sh, sh.claim.End, sh.after.Start, commands, func(e *Entry) {
+	err := s.scan(sh, s.logStart(sh), sh.after.Start, commands, func(e *Entry) {
 		if imported, ok := layout.ParseImportMark(e.Args); ok {
 			slots.AddAll(&imported)
 		}
@@ -132,6 +140,8 @@ func (s *selection) lookBack(shards []*shard, pending layout.SlotSet) error {
 		offset := min(sh.claim.End, sh.Position.Offset)
 		switch {
 		case found.Len() == 0:
+		case sh.Err == nil && s.catalog.PrecedesBackup(sh.at(offset)):
+			found = layout.SlotSet{} // they stay pending for their former owner
 		case sh.Err != nil || !s.reaches(sh, offset):
 			missing.slots.AddAll(&found)
 			if sh.Err != nil {
@@ -150,10 +160,8 @@ func (s *selection) lookBack(shards []*shard, pending layout.SlotSet) error {
 			return err
 		}
 	}
-	for _, f := range fallbacks {
-		if err := s.take(f.shard, f.offset, f.slots); err != nil {
-			return err
-		}
+	if err := s.takeFallbacks(fallbacks); err != nil {
+		return err
 	}
 	missing.slots.AddAll(&pending)
 	if missing.slots.Len() == 0 {
@@ -162,6 +170,18 @@ func (s *selection) lookBack(shards []*shard, pending layout.SlotSet) error {
 	const reason = `their shard has no backup of that time; "redis-backup list" shows the others`
 	missing.cause = cmp.Or[error](missing.cause, &repository.UnavailableError{Reason: reason})
 	return fmt.Errorf("%w; --allow-partial restores the other slots", &missing)
+}
+
+func (s *selection) takeFallbacks(fallbacks []fallback) error {
+	for _, f := range fallbacks {
+		if f.offset == f.shard.Position.Offset && f.slots.Len() > 0 { // addPart warns only of earlier positions
+			s.warnOfOtherOwner(f.shard, f.slots)
+		}
+		if err := s.take(f.shard, f.offset, f.slots); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // newest returns the shard whose current claim is the most recent, or nil if none has a claim left.

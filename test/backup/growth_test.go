@@ -1,0 +1,143 @@
+package backup
+
+import (
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/internal/base/crc"
+	format "vermilion/internal/tools/backup/repository"
+	"vermilion/test/grouptest"
+	"vermilion/test/oracle"
+)
+
+// Slots reach a new shard before and after its first base, and the only claim before the second move is older than
+// that base. Each time is offered, and has each key once.
+func TestSlotsMoveBeforeFirstBase(t *testing.T) {
+	t.Parallel()
+	d := newDurable(t, grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout})
+	first, second := d.NewGroup(t), d.NewGroup(t)
+	d.Assemble(t, first)
+	d.ledger = newLedger(t, 2000, first, second)
+	d.ledger.fill()
+	p := d.follow(first)
+	stopWriting := d.ledger.write()
+	d.awaitStored(first)
+	_, err := second.Launch()
+	check(t, err)
+	for _, g := range []*grouptest.Group{first, second} {
+		g.Must(t, "CONFIG", "SET", "repl-diskless-sync-delay", "3600")
+	}
+	d.Join(t, second)
+	p.awaitLog("taking a base", 2)
+	d.Move(t, second, 0, 999)
+	awaitClaim(t, second)
+	first.Must(t, "ACL", "SETUSER", "backup", "-cluster|nodes") // so that no claim follows
+	d.ledger.awaitWrites()
+	times := []time.Time{time.Now()}
+	second.Must(t, "CONFIG", "SET", "repl-diskless-sync-delay", "0")
+	d.repo.awaitBase(2)
+	times = append(times, time.Now())
+	d.Move(t, second, 1000, 1999)
+	times = append(times, time.Now())
+	first.Must(t, "ACL", "SETUSER", "backup", "+cluster|nodes")
+	awaitClaim(t, second)
+	d.awaitStored(first, second)
+	stopWriting()
+
+	d.checkLatest(p)
+	d.wantNoGap(2)
+	for _, at := range times {
+		d.checkRestoreAt(at)
+	}
+}
+
+// awaitClaim waits until the program has asked a shard for its slots.
+func awaitClaim(t *testing.T, g *grouptest.Group) {
+	g.Must(t, "CONFIG", "RESETSTAT")
+	oracle.Eventually(t, "that the program asks", func() bool {
+		return regexp.MustCompile(`nodes:calls=([6-9]|\d\d)`).Match(g.Must(t, "INFO", "commandstats").Text)
+	})
+}
+
+// The keys of the slots 0 and 1, which newGrowthScript moves.
+var earlyKey, lateKey = "{" + crc.SlotTag(0) + "}", "{" + crc.SlotTag(1) + "}"
+
+// newGrowthScript returns a repository in which shard a has given the slots 0 and 1 away, each with a key whose value
+// is 7. Shard b has no objects yet.
+func newGrowthScript(t *testing.T) *script {
+	s := newScript(t, "a")
+	s.log("a", 1, "MSET "+earlyKey+" 7 "+lateKey+" 7")
+	s.claim("a", 1, 0, crc.Slots-1)
+	s.log("a", 5, "DEL "+earlyKey+" "+lateKey)
+	s.claim("a", 1, 2, crc.Slots-1)
+	s.log("a", 60)
+	return s
+}
+
+// baseAfterClaim lets shard b claim slot 0, and adds a later base at second 10.
+func (s *script) baseAfterClaim(keys ...string) {
+	s.tips["b"] = format.Mark{Offset: 1000, Time: s.at(9)}
+	s.queueClaim("b", 2, 0, 0)
+	s.tips["b"] = format.Mark{Offset: 2000}
+	s.base("b", 10, keys...)
+}
+
+// logUntilClaim adds a segment of shard b that also has the claim at its end.
+func (s *script) logUntilClaim(second int, command string, first, last int) {
+	start, size := s.tips["b"], len(oracle.AppendCommand(nil, strings.Fields(command)...))
+	s.tips["b"] = format.Mark{Offset: start.Offset + int64(size), Time: s.at(second)}
+	s.queueClaim("b", 3, first, last)
+	s.tips["b"] = start
+	s.log("b", second, command)
+}
+
+// A new shard's last claim before the restored time is older than its first base. It supplies the slots that its log
+// shows it to have had. The others come from their old owner, with a warning.
+func TestClaimPrecedesFirstBase(t *testing.T) {
+	t.Parallel()
+	const imported = "REPLCONF capa slots-imported:"
+	for name, c := range map[string]struct {
+		before, after string // the commands on both sides of the time
+		first, last   int    // the slots of the next claim
+		early, late   int64
+	}{
+		"a slot arrives later":   {"PING", imported + "1", 0, 1, 1, 7},
+		"a slot has arrived":     {imported + "1", "PING", 0, 1, 1, 1},
+		"a slot leaves":          {imported + "1", "DEL " + earlyKey, 1, 1, 7, 1},
+		"a slot returns":         {"DEL " + earlyKey, imported + "0", 0, 0, 7, 7},
+		"it returns in Redis":    {"PING", "CLUSTER SYNCSLOTS CONF ASM-TASK j:a:b:import:completed:0-0", 0, 0, 7, 7},
+		"it returns in Valkey":   {"PING", "CLUSTER SYNCSLOTS FINISH STATE success NAME j", 0, 0, 7, 7},
+		"the log has no arrival": {"INCR " + lateKey, "PING", 0, 1, 1, 7},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, v := newGrowthScript(t), newViewer(t, oracle.Ours(t))
+			s.baseAfterClaim(earlyKey, lateKey)
+			s.log("b", 20, c.before)
+			s.logUntilClaim(40, c.after, c.first, c.last)
+			if l := s.list(); !l.offers(s.at(30)) {
+				t.Errorf("the time is not offered: %+v", l)
+			}
+			warnings := strings.Join(s.into(v, timeFlag(s.at(30))...).Warnings, "\n")
+			v.wantCounters(t, counters{earlyKey: c.early, lateKey: c.late})
+			if strings.Contains(warnings, "changing their owner") != (c.early == 7 || c.late == 7) {
+				t.Errorf("got the warnings %q", warnings)
+			}
+		})
+	}
+}
+
+// After a gap, the old owner's state is not the last recorded one. The restore is refused, and list says so.
+func TestClaimInGap(t *testing.T) {
+	t.Parallel()
+	s, v := newGrowthScript(t), newViewer(t, oracle.Ours(t))
+	s.base("b", 6, earlyKey)
+	s.claim("b", 2, 0, 0)
+	s.baseAfterClaim()
+	s.logUntilClaim(40, "REPLCONF capa slots-imported:0", 0, 0)
+	wantRefusalWith(t, v.restore(s.repository, timeFlag(s.at(30))...), "cannot be restored")
+	if l := s.list(); l.offers(s.at(30)) {
+		t.Errorf("the time is offered: %+v", l)
+	}
+}
