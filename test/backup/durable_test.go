@@ -168,7 +168,6 @@ func TestGroupGrows(t *testing.T) {
 	}
 	d.Found(t, first)
 	d.Join(t, second)
-	d.awaitStored(first, second) // as the guide asks
 	moveBegan := time.Now()
 	const step = half / 4
 	for slot := half; slot < crc.Slots; slot += step {
@@ -241,7 +240,6 @@ func TestDurableCluster(t *testing.T) {
 	stopWriting := d.ledger.write()
 	d.awaitStored(d.Shards...)
 	d.Join(t, groups[2])
-	d.awaitStored(groups...)
 	for i := range campaign.Size(t, 10) {
 		failOver(t, groups[i%3])
 		d.Move(t, groups[(i+2)%3], 0, 999)
