@@ -366,6 +366,7 @@ func TestOnlyAnInstallationRestores(t *testing.T) {
 func TestBadValues(t *testing.T) {
 	for _, c := range []struct{ values, want string }{
 		{"mode: raft", "durable"},
+		{"{mode: durable, jobs: {allowEviction: true}}", "raise maxmemory"},
 		{"replicas: 3", "replicas"},
 		{"{mode: durable, replicaCount: 4}", "must be 3, 5 or 7"},
 		{"{mode: durable, persistence: {enabled: false}}", "needs persistence.enabled"},

@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -83,14 +84,18 @@ func TestPodApply(t *testing.T) {
 // TestPodResize runs the jobs with which the Helm chart adds and removes shards.
 func TestPodResize(t *testing.T) {
 	t.Parallel()
-	file := filepath.Join(t.TempDir(), "redis.conf")
+	oracle.Tool(t, "redis-cli") // builds it next to redis-pod, which would otherwise take the one in PATH
+	file, secondFile := filepath.Join(t.TempDir(), "redis.conf"), filepath.Join(t.TempDir(), "redis.conf")
 	const node = "user node on >secret ~* &* +@all\n"
-	writeFile(t, file, node+"user chart-settings-1 off\n")
-	options := steady
-	options.Args = []string{"--include", file}
-	c := grouptest.NewCluster(options)
+	c := grouptest.NewCluster(steady)
 	groups := []*grouptest.Group{c.NewGroup(t), c.NewGroup(t)}
-	job := func(shards int, args ...string) (output string, err error) {
+	for i, path := range []string{file, secondFile} {
+		writeFile(t, path, node+"user chart-settings-1 off\n")
+		for _, n := range groups[i].Nodes {
+			n.Args = []string{"--include", path}
+		}
+	}
+	command := func(shards int, args ...string) *exec.Cmd {
 		var servers []string
 		for _, g := range groups[:shards] {
 			for _, n := range g.Nodes {
@@ -100,7 +105,10 @@ func TestPodResize(t *testing.T) {
 		args = append(args, "--mode=durable", "--shard-size=3", "--timeout=1m", "--servers", strings.Join(servers, ","))
 		cmd := oracle.ToolCommand(t, "redis-pod", args...)
 		cmd.Env = append(cmd.Environ(), "NODE_PASSWORD=secret")
-		out, err := cmd.CombinedOutput()
+		return cmd
+	}
+	job := func(shards int, args ...string) (output string, err error) {
+		out, err := command(shards, args...).CombinedOutput()
 		return string(out), err
 	}
 	mustRun := func(shards int, args ...string) {
@@ -115,18 +123,35 @@ func TestPodResize(t *testing.T) {
 	fill(t, c)
 
 	startAll(t, groups[1])
-	writeFile(t, file, node+"user chart-settings-2 off\ntimeout 2000\n")
+	const settings2 = node + "user chart-settings-2 off\ntimeout 2000\n"
+	writeFile(t, file, settings2)
+	writeFile(t, secondFile, settings2)
 	mustRun(2, "apply", "chart-settings-2")
 	for _, g := range groups {
 		wantReply(t, g.AwaitLeader(t), "2000", "CONFIG", "GET", "timeout")
 		wantReply(t, g.AwaitLeader(t), "raft_slots:8192", "INFO", "raft")
 	}
 
+	// A rollout fails after the second shard has got a setting. The rollback must take it back there.
+	writeFile(t, secondFile, node+"user chart-settings-3 off\ntimeout 3000\n")
+	stuck := command(2, "apply", "chart-settings-3", "--shards")
+	if err := stuck.Start(); err != nil {
+		t.Fatal(err)
+	}
+	awaitReply(t, groups[1].AwaitLeader(t), "3000", "CONFIG", "GET", "timeout")
+	_ = stuck.Process.Kill()
+	if stuck.Wait() == nil {
+		t.Error("the job has succeeded although the first shard lacks the file")
+	}
+	writeFile(t, secondFile, settings2)
+	mustRun(2, "apply", "chart-settings-2")
+	wantReply(t, groups[1].AwaitLeader(t), "2000", "CONFIG", "GET", "timeout")
+
 	if output, err := job(1, "shrink"); err == nil || !strings.Contains(output, "set durable.shards to 1") {
 		t.Errorf("the way back to a single group ends with %v:\n%s", err, output)
 	}
 	groups[0].Must(t, "CONFIG", "SET", "maxmemory", "1kb")
-	if output, err := job(1, "shrink", "--shards"); err == nil || !strings.Contains(output, "jobs.allowEviction") {
+	if output, err := job(1, "shrink", "--shards"); err == nil || !strings.Contains(output, "raise that in an upgrade") {
 		t.Errorf("a removal without the memory ends with %v:\n%s", err, output)
 	}
 	groups[0].Must(t, "CONFIG", "SET", "maxmemory", "0")

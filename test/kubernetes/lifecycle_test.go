@@ -141,6 +141,28 @@ func TestDisks(t *testing.T) {
 	})
 }
 
+// TestMostMastersLoseTheirDisks leaves too few masters for an election.
+func TestMostMastersLoseTheirDisks(t *testing.T) {
+	inModes(t, []string{"cluster"}, func(t *testing.T, r *release) {
+		var d dataset
+		r.install()
+		r.fill(&d)
+		r.check(&d, "installation")
+		roles, _, err := r.roles()
+		if err != nil {
+			t.Fatal(err)
+		}
+		masters := slices.Sorted(maps.Keys(roles))
+		first, second := r.volume(masters[0]), r.volume(masters[1])
+		r.crash(masters[0], func() {
+			erase(t, first)
+			r.crash(masters[1], func() { erase(t, second) })
+		})
+		r.awaitCopies()
+		r.survive(&d, "two empty disks", func() {})
+	})
+}
+
 // TestLostWrites restarts a master without its latest writes, and then all pods while a master has no data at all.
 func TestLostWrites(t *testing.T) {
 	inModes(t, []string{"cluster", "sentinel"}, func(t *testing.T, r *release) {

@@ -31,6 +31,7 @@ func TestShards(t *testing.T) {
 		r.install(r.setShards(1))
 		r.fill(&d)
 		pods := r.podFields(".metadata.uid")
+		r.abandonHook()
 		r.keepServing(&d, "a second shard", func() { r.helm("upgrade", r.setShards(2)) })
 		r.keepServing(&d, "one shard", func() { r.helm("upgrade", r.setShards(1)) })
 		r.keepServing(&d, "a second shard on the old volumes", func() { r.helm("upgrade", r.setShards(2)) })
@@ -46,6 +47,19 @@ func TestShards(t *testing.T) {
 			return nil
 		})
 	})
+}
+
+// abandonHook checks that a job for which Helm no longer waits is deleted, and so cannot work against the next revision.
+func (r *release) abandonHook() {
+	r.t.Helper()
+	args := slices.Concat([]string{"upgrade", r.name, chart, "--namespace", r.namespace}, r.values,
+		[]string{"--timeout=5s", "--set=jobs.resources.requests.cpu=1000"}) // the job's pod finds no machine
+	if _, err := run("helm", args...); err == nil || !strings.Contains(err.Error(), "pre-upgrade") {
+		r.t.Fatalf("the upgrade ends with %v", err)
+	}
+	if jobs := r.kubectl("get", "jobs", "--selector=app.kubernetes.io/component=shrink"); jobs != "" {
+		r.t.Fatalf("a job is left:\n%s", jobs)
+	}
 }
 
 // TestGroupBecomesCluster follows the procedure in the documentation.

@@ -112,7 +112,7 @@ config: {}
 jobs:
   # How long one waits for the servers. The time in which it moves data does not count.
   timeoutSeconds: 240
-  # Removes shards even if the others lack the memory for their keys, and have to evict some.
+  # In the mode cluster, removes shards even if the others lack the memory for their keys, and have to evict some.
   allowEviction: false
   # Added to podAnnotations, also for the restore.
   podAnnotations: {}

@@ -19,32 +19,12 @@ import (
 // then tells the old node's replicas, of which the one with the most data takes over, and becomes a replica of it.
 type clusterNode struct {
 	*pod
-	passive    // with shutdown-on-sigterm failover, a master hands over by itself
-	succession succession
+	passive            // with shutdown-on-sigterm failover, a master hands over by itself
+	accepted time.Time // when a replica has last agreed to take over
 }
 
 // electionTime is how long a replica that has agreed to take over is left alone.
 const electionTime = 5 * time.Second
-
-// succession paces the requests to take over from a master that has lost its volume.
-type succession struct {
-	began    time.Time // since when there have been replicas to ask; zero if there are none
-	accepted time.Time // when one has last agreed
-}
-
-// next returns the option of the CLUSTER FAILOVER to send now, or "" if that would disturb an election.
-func (s *succession) next(now time.Time) string {
-	if s.began.IsZero() {
-		s.began = now
-	}
-	switch {
-	case now.Sub(s.accepted) < electionTime:
-		return ""
-	case now.Sub(s.began) < patience:
-		return "FORCE"
-	}
-	return "TAKEOVER" // most masters are gone, so there can be no election
-}
 
 func (c *clusterNode) prepare(args []string, _ time.Duration) ([]string, error) {
 	if c.shardSize < 1 || len(c.servers)%c.shardSize != 0 {
@@ -118,9 +98,7 @@ func (c *clusterNode) join() error {
 	p := c.survey().plan()
 	var err error
 	if p.heirs != nil {
-		err = c.askToTakeOver(p.heirs)
-	} else {
-		c.succession = succession{}
+		err = c.askToTakeOver(p.heirs, p.failover)
 	}
 	if p.commands != nil {
 		err = c.run(p.step)
@@ -134,14 +112,13 @@ func (c *clusterNode) join() error {
 	return nil
 }
 
-func (c *clusterNode) askToTakeOver(replicas []string) (err error) {
-	option := c.succession.next(time.Now())
-	if option == "" {
+func (c *clusterNode) askToTakeOver(replicas []string, option string) (err error) {
+	if time.Since(c.accepted) < electionTime {
 		return nil
 	}
 	for _, addr := range replicas {
 		if err = c.run(step{addr, [][]string{{"CLUSTER", "FAILOVER", option, "IFBEST"}}}); err == nil {
-			c.succession.accepted = time.Now()
+			c.accepted = time.Now()
 			break
 		}
 	}

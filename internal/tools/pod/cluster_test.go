@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 )
 
 // surveyOf builds the survey of pod me in a cluster with shards of two, in which all pods know the same nodes. Each node
@@ -103,19 +102,40 @@ func TestViewOfAnotherPod(t *testing.T) {
 	}
 }
 
-// A replica takes over without votes only after elections have had their time.
-func TestSuccession(t *testing.T) {
-	var s succession
-	var got []string
-	for _, elapsed := range []time.Duration{0, electionTime - 1, electionTime, patience, patience + 1} {
-		now := time.Unix(0, 0).Add(elapsed)
-		option := s.next(now)
-		if option != "" {
-			s.accepted = now
-		}
-		got = append(got, option)
+// A replica takes over without votes only if too few masters could ever give one.
+func TestTakeoverNeedsEvidence(t *testing.T) {
+	survey := func(third ...string) *survey {
+		nodes := []string{"0 0 master -", "old 0 master,fail - 0", "1 1 slave old", "2 2 master - 1"}
+		return surveyOf(t, 0, 6, append(nodes, third...)...)
 	}
-	if want := []string{"FORCE", "", "FORCE", "TAKEOVER", ""}; !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	want := func(p plan, option, reason string) {
+		if p.failover != option {
+			t.Errorf("the third master %s: got %q, want %s", reason, p.failover, option)
+		}
+	}
+	want(survey("4 4 master - 2").plan(), "FORCE", "is up")
+	want(survey("x 4 master,fail - 2").plan(), "FORCE", "is silent")
+	want(survey("x 4 master,fail - 2", "4 4 master -").plan(), "TAKEOVER", "has lost its volume too")
+	s := survey("4 4 master - 2")
+	s.views[4].nodes = slices.Delete(s.views[4].nodes, 1, 2)
+	want(s.plan(), "TAKEOVER", "is newer than the loss")
+}
+
+// A shard that evicts must have room for all keys that move, because a few slots may hold most of them.
+func TestRoomForRemovedShards(t *testing.T) {
+	for _, c := range []struct {
+		mode, policy string
+		moving       int
+		fits         bool
+	}{
+		{"cluster", "allkeys-lru", 40, true}, {"cluster", "allkeys-lru", 60, false},
+		{"cluster", "noeviction", 60, true}, {"cluster", "noeviction", 110, false},
+		{"durable", "allkeys-lru", 60, true}, {"durable", "allkeys-lru", 110, false},
+	} {
+		shard := fields{"used_memory": "50", "maxmemory": "100", "maxmemory_policy": c.policy}
+		r := &resizer{pod: &pod{mode: c.mode}}
+		if err := r.checkRoom([]fields{shard, shard}, c.moving); (err == nil) != c.fits {
+			t.Errorf("%+v: %v", c, err)
+		}
 	}
 }

@@ -22,9 +22,10 @@ type step struct {
 
 // plan is what a master that lacks slots does next.
 type plan struct {
-	reason string   // "" if the master belongs to a new shard, and has nothing to do but wait for slots
-	step            // may have no commands
-	heirs  []string // the replicas of which one must take over
+	reason   string   // "" if the master belongs to a new shard, and has nothing to do but wait for slots
+	step              // may have no commands
+	heirs    []string // the replicas of which one must take over
+	failover string   // the option of CLUSTER FAILOVER for them
 }
 
 // mayBeGone reports whether a node could be forgotten, if it turns out that it no longer exists.
@@ -60,6 +61,27 @@ func (s *survey) heirs() (addrs []string) {
 		}
 	}
 	return addrs
+}
+
+// failoverOption returns FORCE, or TAKEOVER if no replica of the heir's master can ever win an election. A master that
+// is only silent may return and vote. One that is gone cannot, nor can one that has never known the heir's master.
+func (s *survey) failoverOption(heirAddr string) string {
+	heir := s.views[slices.IndexFunc(s.views, func(v *view) bool { return v != nil && v.addr == heirAddr })]
+	masters, voters := 0, 0
+	for _, n := range heir.nodes {
+		if len(n.Slots) == 0 {
+			continue
+		}
+		masters++
+		isUnaware := func(v *view) bool { return v != nil && v.self.ID == n.ID && v.node(heir.self.Master) == nil }
+		if !s.isGone(n) && !slices.ContainsFunc(s.views, isUnaware) {
+			voters++
+		}
+	}
+	if voters > masters/2 {
+		return "FORCE"
+	}
+	return "TAKEOVER"
 }
 
 func (s *survey) shard() []*view {
@@ -98,7 +120,7 @@ func (s *survey) plan() plan {
 		return plan{reason: "a server of this shard that may have its data is not up"}
 	}
 	if heirs := s.heirs(); heirs != nil {
-		return plan{reason: "waiting for a replica to take over", heirs: heirs}
+		return plan{reason: "waiting for a replica to take over", heirs: heirs, failover: s.failoverOption(heirs[0])}
 	}
 	first := shard[slices.IndexFunc(shard, func(v *view) bool { return v.self.Is("master") })]
 	hasData := func(v *view) bool {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"math"
 	"net"
 	"os/exec"
 	"slices"
@@ -202,7 +201,8 @@ func (r *resizer) removeShards() error {
 
 // checkRemainingShards returns nil if the masters that are not surplus can take all keys.
 func (r *resizer) checkRemainingShards(nodes, surplus []*remote.Node) error {
-	var masters, used, limit int
+	var remaining []fields
+	moving := 0
 	for _, n := range nodes {
 		if n.NumSlots() == 0 {
 			continue
@@ -211,19 +211,32 @@ func (r *resizer) checkRemainingShards(nodes, surplus []*remote.Node) error {
 		if err != nil {
 			return fmt.Errorf("a shard is down; if its pods were removed, delete this job and bring them back: %w", err)
 		}
-		used += number(info["used_memory"])
-		if !slices.Contains(surplus, n) {
-			masters++
-			limit += cmp.Or(number(info["maxmemory"]), math.MaxInt/len(nodes))
+		if slices.Contains(surplus, n) {
+			moving += number(info["used_memory"])
+		} else {
+			remaining = append(remaining, info)
 		}
 	}
-	switch {
-	case r.mode == "cluster" && masters != len(r.shards()):
+	if r.mode == "cluster" && len(remaining) != len(r.shards()) {
 		return refusal(fmt.Sprintf("the remaining pods have %d shards instead of %d; cluster.replicasPerShard cannot "+
-			"be changed", masters, len(r.shards())))
-	case used > limit && !r.mayEvict:
-		return refusal(fmt.Sprintf("the shards use %d MB, but the remaining ones have a maxmemory of %d MB; raise "+
-			"that in an upgrade of its own, or set jobs.allowEviction", used>>20, limit>>20))
+			"be changed", len(remaining), len(r.shards())))
+	}
+	return r.checkRoom(remaining, moving)
+}
+
+// checkRoom returns nil if the shards with the given INFO can take some bytes. An import that does not fit fails
+// without harm, unless it evicts. A shard where it would must have room for all bytes, which may be in one slot.
+func (r *resizer) checkRoom(shards []fields, moving int) error {
+	for _, info := range shards {
+		share, advice := moving/len(shards), ""
+		if r.mode == "cluster" && info["maxmemory_policy"] != "noeviction" {
+			share, advice = moving, ", or set jobs.allowEviction"
+		}
+		needed, limit := number(info["used_memory"])+share, number(info["maxmemory"])
+		if limit != 0 && needed > limit && !r.mayEvict {
+			return refusal(fmt.Sprintf("a remaining shard may need %d MB, but its maxmemory is %d MB; raise that in "+
+				"an upgrade of its own%s", needed>>20, limit>>20, advice))
+		}
 	}
 	return nil
 }

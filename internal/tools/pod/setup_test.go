@@ -2,17 +2,21 @@ package pod
 
 import (
 	"bufio"
+	"context"
 	"errors"
 	"fmt"
 	"io/fs"
 	"log/slog"
 	"net"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/remote"
@@ -113,6 +117,57 @@ func TestForwarder(t *testing.T) {
 			t.Error("the connection is still open")
 		}
 		raw.Close()
+	}
+}
+
+// A crowd cannot make the forwarder use up the memory of the Sentinel's container.
+func TestForwarderIsBounded(t *testing.T) {
+	var f forwarder
+	master, _ := fakeServer(t, "master")
+	f.setTarget(master)
+	f.relays.Store(maxRelays - 1)
+	for _, wantReply := range []bool{true, false} {
+		client, server := net.Pipe()
+		defer client.Close()
+		go f.relay(server)
+		conn := remote.NewConn(client)
+		conn.Send("PING")
+		if _, err := conn.Reply(); (err == nil) != wantReply {
+			t.Errorf("got %v, want a reply: %v", err, wantReply)
+		}
+	}
+}
+
+// An answer on either port is a sign of life, so neither a slow command nor a flooded metrics port kills a server.
+func TestSignOfLife(t *testing.T) {
+	silent, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer silent.Close()
+	data, _ := fakeServer(t, "")
+	metrics := httptest.NewServer(http.NotFoundHandler())
+	defer metrics.Close()
+	for name, p := range map[string]*pod{
+		"flooded metrics port": {ip: "127.0.0.1", self: data, metricsAddr: silent.Addr().String()},
+		"slow command":         {ip: "127.0.0.1", self: silent.Addr().String(), metricsAddr: metrics.Listener.Addr().String()},
+	} {
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		p.awaitSignOfLife(ctx)
+		if ctx.Err() != nil {
+			t.Errorf("%s: the probe gets no answer", name)
+		}
+		cancel()
+	}
+}
+
+// An empty first shard does not mean that there is no cluster, whose other shards could then be removed with their keys.
+func TestLostFirstShard(t *testing.T) {
+	first, _ := fakeServer(t, "raft_is_leader:1")
+	second, _ := fakeServer(t, "raft_is_leader:1 raft_cluster_id:abc raft_shard_state:active")
+	r := &resizer{pod: &pod{mode: "durable", hasShards: true, shardSize: 1, servers: []string{first, second}}}
+	if _, isFinal := errors.AsType[refusal](r.removeShards()); !isFinal {
+		t.Error("the job goes ahead")
 	}
 }
 

@@ -31,6 +31,9 @@
 {{- if and (eq $v.mode "durable") (not $v.persistence.enabled) }}
   {{- fail "The mode durable needs persistence.enabled." }}
 {{- end }}
+{{- if and $v.jobs.allowEviction (eq $v.mode "durable") }}
+  {{- fail "A durable cluster evicts nothing for slots that move. Instead of jobs.allowEviction, raise maxmemory." }}
+{{- end }}
 {{- if and $v.durable.shards (ne $v.mode "durable") }}
   {{- fail "durable.shards needs the mode durable." }}
 {{- end }}
