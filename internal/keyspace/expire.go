@@ -320,10 +320,14 @@ func (s *Space) expireStep(w *Worker, index int) (removed, finished int) {
 	defer w.Unlock()
 	st := s.stripes[i]
 	db, d := s.dbs[n/perDB], s.dbs[n/perDB].expiryIndexAt(i, n%perDB)
-	for d.pass.left == 0 && !d.start(st, w.Now) {
-		n++
-		finished++
-		if n == perStripe || finished > maxBucketsPerStep {
+	for visited := 1; d.pass.left == 0 && !d.start(st, w.Now); visited++ {
+		skipped := 1
+		if db.counts[i].tables[expiryTable].entries == 0 { // in a cluster, even an unused database has 16,384 indexes
+			skipped = perDB - n%perDB
+		}
+		n += skipped
+		finished += skipped
+		if n == perStripe || visited > maxBucketsPerStep {
 			return 0, finished
 		}
 		db = s.dbs[n/perDB]

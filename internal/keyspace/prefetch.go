@@ -23,6 +23,9 @@ const (
 func (db *DB) Prefetch(keys []Key) {
 	var buf [MaxPrefetch]unsafe.Pointer
 	lines := buf[:len(keys)]
+	if db.s.cluster {
+		db.prefetchTables(keys, lines)
+	}
 	for i, k := range keys {
 		// prefetch the stripe's mutex, which may be in another core's cache
 		prefetch.ForWrite(unsafe.Pointer(db.stripeOf(k)))
@@ -45,6 +48,19 @@ func (db *DB) Prefetch(keys []Key) {
 		lines[to], _ = table.NextLine(db.arena(k), lines[from], k.Hash)
 	}
 	prefetch.Lines(lines[:n])
+}
+
+// prefetchTables loads the headers and the directories of the keys' tables, using lines as scratch space. With a table
+// for each slot, they are too many to stay in the cache.
+func (db *DB) prefetchTables(keys []Key, lines []unsafe.Pointer) {
+	for i, k := range keys {
+		lines[i] = unsafe.Pointer(db.partition(k))
+	}
+	prefetch.Lines(lines)
+	for i, k := range keys {
+		lines[i] = db.partition(k).keys.DirectoryLine(db.arena(k))
+	}
+	prefetch.Lines(lines)
 }
 
 // prefetchEnds prefetches the second cache line of entries that probably straddle two lines.

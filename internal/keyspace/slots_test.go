@@ -77,7 +77,7 @@ func TestExpiryPassesOverEmptySlots(t *testing.T) {
 	if removed, steps := pass(s, w, w.Now); removed != keys || steps > 2*keys+empty {
 		t.Errorf("removed %d of %d keys in %d steps", removed, keys, steps)
 	}
-	if _, steps := pass(s, w, w.Now); steps != empty {
+	if _, steps := pass(s, w, w.Now); steps != len(s.stripes) {
 		t.Errorf("a pass over an empty index took %d steps", steps)
 	}
 }

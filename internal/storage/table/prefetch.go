@@ -53,6 +53,11 @@ func (t *Table) BucketLine(a *arena.Arena, h uint64) unsafe.Pointer {
 	return a.Peek(*s, uintptr(off)*uintptr(bucketSize))
 }
 
+// DirectoryLine returns the address of the start of the directory that BucketLine reads, under the same conditions.
+func (t *Table) DirectoryLine(a *arena.Arena) unsafe.Pointer {
+	return a.Peek(arena.Ref(atomic.LoadUint32((*uint32)(&t.dir))), 0)
+}
+
 // NextLine returns the address that a lookup of h reads after the bucket at address bucketAddr: the first entry with a
 // matching tag, or else the overflow bucket. The bucket should already be in the cache.
 func NextLine(a *arena.Arena, bucketAddr unsafe.Pointer, h uint64) (next unsafe.Pointer, overflow bool) {
