@@ -55,8 +55,11 @@ func (s *Space) Evict(w *Worker, excessBytes func() int64) bool {
 			s.helpFree(w)
 			continue
 		}
-		if s.Hidden != nil && s.DropHidden != nil && s.DropHidden(w) {
-			continue
+		if s.Hidden != nil && s.DropHidden != nil {
+			// If no hidden key is left, another worker may just have dropped the last one.
+			if s.DropHidden(w) || s.LazyFreePending() > 0 || excessBytes() <= 0 {
+				continue
+			}
 		}
 		if policy == config.NoEviction {
 			return false

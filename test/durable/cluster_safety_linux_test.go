@@ -42,6 +42,7 @@ func TestImportEvictsNothing(t *testing.T) {
 		wantReply(t, source, ":2000", "DBSIZE")
 		wantReply(t, target, targetKeys, "DBSIZE")
 		wantReply(t, target, "reached maxmemory", "CLUSTER", "GETSLOTMIGRATIONS")
+		wantReply(t, source, "reached maxmemory", "CLUSTER", "GETSLOTMIGRATIONS")
 	}
 	fillSlot(t, from, lowSlot, 2000)
 	fillSlot(t, to, highSlot, 300)
@@ -63,6 +64,51 @@ func TestImportEvictsNothing(t *testing.T) {
 	c.Move(t, to, lowSlot, lowSlot)
 	wantReply(t, target, ":4301", "DBSIZE")
 	c.Verify(t)
+}
+
+// The copies of an interrupted import also go first under a new leader, who cannot ask the source about them.
+func TestLeftoverImportEvictsNothing(t *testing.T) {
+	t.Parallel()
+	c := grouptest.StartCluster(t, 2, steady)
+	from, to := c.Shards[0], c.Shards[1]
+	target := to.AwaitLeader(t)
+	fillSlot(t, from, lowSlot, 2000)
+	from.Must(t, "DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", "1")
+	if err := from.AwaitLeader(t).BeginMove(target, lowSlot, lowSlot); err != nil {
+		t.Fatal(err)
+	}
+	awaitReply(t, target, "keys=2000", "INFO", "keyspace")
+	for _, n := range from.Nodes {
+		n.Pause(t)
+	}
+	defer killAll(t, from.Nodes)
+	to.Transfer(t, to.Others(target)[0])
+	leaveRoom(t, to, "allkeys-lru", 2<<20)
+	for i := range 10 {
+		fillSlot(t, to, highSlot+i, 100)
+	}
+	wantReply(t, to.AwaitLeader(t), ":1000", "DBSIZE")
+}
+
+// A wiped shard has founded a cluster of its own before the others could reach it.
+func TestWipedShardInAnotherCluster(t *testing.T) {
+	t.Parallel()
+	c := grouptest.StartCluster(t, 2, steady)
+	wiped, other := c.Shards[0], c.Shards[1]
+	for _, args := range [][]string{{"--databases", "4"}, {"--raft-cluster", "typo"}} {
+		killAll(t, other.Nodes)
+		for _, n := range wiped.Nodes {
+			n.Wipe(t)
+			n.Args = args
+		}
+		startAll(t, wiped)
+		grouptest.NewCluster(steady).Found(t, wiped)
+		startAll(t, other)
+		for _, n := range wiped.Nodes {
+			awaitProblem(t, n, "sends its clients to this group")
+		}
+		wantReply(t, wiped.AwaitLeader(t), "CLUSTERDOWN", "SET", "k", "v")
+	}
 }
 
 // The operator forgets raft-cluster when a shard is set up again at its old addresses, to which clients are still sent.

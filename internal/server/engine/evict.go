@@ -38,7 +38,7 @@ func (l *Loop) PerformEvictions() bool {
 		return true
 	}
 	fits := l.evict(l.measureExcess)
-	l.budget.evicting = fits
+	l.budget.evicting = fits && l.Engine.Space.Hidden == nil // hidden keys are also deleted by other threads
 	return fits
 }
 

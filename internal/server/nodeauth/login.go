@@ -34,7 +34,7 @@ type Cluster struct {
 	// Knows reports whether a key belongs to a node of the cluster. Only the answerer uses it.
 	Knows func(key []byte) bool
 	// Callee is the name of the group that the caller has dialed, or "". A node of that group can log in with a
-	// password even if it has no Cluster, so that it can be told of its mistake.
+	// password even if it has another Cluster or none, so that it can be told of its mistake.
 	Callee string
 	// Expected holds the keys that the caller knows for the group that it has dialed.
 	Expected [][]byte
@@ -238,14 +238,14 @@ func (n Node) introduce(conn *tls.Conn, role, otherRole string) (*login, error) 
 
 func (l *login) viaCluster() bool { return l.mine.Cluster != "" || l.theirs.Cluster != "" }
 
-// strayGroup returns the answerer's group if the caller expects that group in its cluster, but the answerer has no
-// Cluster. Otherwise it returns "". Both ends knew that name before, so neither derives keys for the other's salts.
+// strayGroup returns the answerer's group if the caller expects that group in its cluster, but the answerer is not
+// in it. Otherwise it returns "". Both ends knew that name before, so neither derives keys for the other's salts.
 func (l *login) strayGroup() string {
 	from, to := &l.mine, &l.theirs
 	if l.role == answerer {
 		from, to = to, from
 	}
-	if from.Cluster == "" || to.Cluster != "" || from.Callee != to.Group {
+	if from.Cluster == "" || to.Cluster == from.Cluster || from.Callee != to.Group {
 		return ""
 	}
 	return to.Group

@@ -39,7 +39,7 @@ func (b *Bus) Handle(name string, who Audience, serve Handler) {
 func (b *Bus) dispatch(c *Conn, h handshake) error {
 	s, ok := b.services[h.Service]
 	switch {
-	case h.Databases != b.cfg.Databases:
+	case h.Databases != b.cfg.Databases && !c.link.peer.ViaCluster: // shards compare it when they join
 		return fmt.Errorf("its parameter databases is %d, not %d", b.cfg.Databases, h.Databases)
 	case !ok:
 		return fmt.Errorf("it has no service '%s'", Printable(h.Service))

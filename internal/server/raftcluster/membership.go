@@ -136,7 +136,7 @@ func (s *Shard) enter(prepare func(w *keyspace.Worker, self slottable.Identity) 
 	return err
 }
 
-// seedService gives a group what it needs to enter the cluster.
+// seedService gives a group what it needs to enter the cluster. Its request is the number of databases.
 const seedService = "seed"
 
 // A seed is the reply of that service.
@@ -149,6 +149,13 @@ type seed struct {
 }
 
 func (s *Shard) serveSeed(c *raftbus.Conn) error {
+	var databases int
+	if err := c.Request(&databases); err != nil {
+		return err
+	}
+	if own := s.engine.Space.Databases(); own != databases {
+		return fmt.Errorf("its parameter databases is %d, not %d", own, databases)
+	}
 	t, leader, err := s.leadingTenure()
 	reply := seed{Leader: leader}
 	if t != nil {
@@ -247,7 +254,7 @@ func (s *Shard) fetchSeed(address config.RaftAddress) (*seed, error) {
 
 func (s *Shard) askForSeed(address string) (*seed, error) {
 	to := raftbus.Target{Address: address, Shard: &raftbus.Shard{MayBeNew: true}} // the operator has named it
-	conn, err := s.bus.Dial(s.ctx, to, seedService, nil)
+	conn, err := s.bus.Dial(s.ctx, to, seedService, s.engine.Space.Databases())
 	if err != nil {
 		return nil, err
 	}

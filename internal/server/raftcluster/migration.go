@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"vermilion/internal/base/crash"
@@ -322,6 +323,11 @@ func (s *Shard) dropCopies(w *keyspace.Worker) bool {
 
 // holdsCopy reports whether the keys in a hidden slot are known to be copies. The caller must be inside the gate.
 func (t *tenure) holdsCopy(slot int) bool {
+	hasSlot := func(r layout.Range) bool { return r.From <= slot && slot <= r.To }
+	// A recovered shard may have forgotten that it has taken the slot, until it is active again.
+	if st := t.state.Load(); st.mode() == active && slices.ContainsFunc(st.Imported, hasSlot) {
+		return true
+	}
 	for imp := range t.imports {
 		if imp.Move().Slots.Has(slot) {
 			return true

@@ -7,41 +7,51 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// A shard that has lost all its disks may be set up again at its old addresses without raft-cluster. Nothing on those
-// nodes then tells them from a single group, which serves all keys, while the cluster still sends its clients there.
-// The other shards keep polling those addresses, and each poll names the group that it expects. A node that gets such a
-// poll outside a cluster stops serving, and keeps whatever it has accepted until then.
+// A shard that has lost all its disks may be set up again at its old addresses as a single group, or as the founder of
+// another cluster. It then serves all slots, while the old cluster still sends its clients there, and nothing on its
+// nodes shows that. But the other shards keep polling those addresses, and each poll names the cluster and the group
+// that it expects. A node that learns of the mistake stops serving, and keeps whatever it has accepted until then.
 
-var errMistaken = errors.New("a cluster has lost its shard of this name, and sends its clients to this group; " +
-	"copy any keys with redis-cli --rdb, start the nodes with an empty raft-dir and with raft-cluster, and send " +
-	"CLUSTER MEET with REPLACE; if that cluster is gone for good, restart the nodes")
+var errMistaken = errors.New("a cluster has lost its shard of this name, and sends its clients to this group, so " +
+	"this node serves no keys; if that has ended, restart it; to replace that shard, copy any keys, start empty " +
+	"with the right raft-cluster, and use CLUSTER MEET with REPLACE")
 
-// mistakenIdentity records that a cluster takes this group for one of its shards.
+// mistakenIdentity records which cluster takes this group for one of its shards.
 type mistakenIdentity struct {
-	mu     sync.Mutex // leaf lock
-	polled bool
+	mu      sync.Mutex // leaf lock
+	cluster string     // its ID, or ""
+}
+
+// appliesTo reports whether the group is taken for a shard of a cluster that it is not in. m.mu must be held.
+func (m *mistakenIdentity) appliesTo(st *state) bool {
+	return m.cluster != "" && (st.Table == nil || st.Table.Cluster != m.cluster)
 }
 
 // notePoll is called for a poll that expects a group with this one's name.
-func (s *Shard) notePoll() {
+func (s *Shard) notePoll(cluster string) {
 	s.mistaken.mu.Lock()
-	s.mistaken.polled = true
+	s.mistaken.cluster = cluster
 	s.mistaken.mu.Unlock()
 	s.reviewIdentity()
 }
 
-// reviewIdentity makes the engine follow a poll or a new state. A vacant group with raft-cluster refuses keys anyway.
+// reviewIdentity makes the engine follow a poll or a new state.
 func (s *Shard) reviewIdentity() {
 	s.mistaken.mu.Lock()
 	defer s.mistaken.mu.Unlock()
-	servesAll := s.name == "" || s.state.Load().mode() == single
-	s.engine.Conditions.Set(engine.MistakenForShard, s.mistaken.polled && servesAll)
+	st := s.state.Load()
+	if len(st.Groups) != 0 { // other shards vouch for this one
+		s.mistaken.cluster = ""
+	}
+	servesKeys := s.name == "" || st.mode() != vacant
+	s.engine.Conditions.Set(engine.MistakenForShard, servesKeys && s.mistaken.appliesTo(st))
 }
 
-// isMistaken reports whether a cluster takes this group for a shard, although it is none. Only the leader can tell,
-// because a follower may have yet to apply the group's first table.
+// isMistaken reports whether a cluster takes this group for a shard, although it is none. A follower that is behind
+// cannot tell, because it may have yet to apply the group's first table.
 func (s *Shard) isMistaken() bool {
+	isCurrent := s.leads() || !s.group.IsBehind()
 	s.mistaken.mu.Lock()
 	defer s.mistaken.mu.Unlock()
-	return s.mistaken.polled && s.leads() && s.state.Load().Table == nil
+	return isCurrent && s.mistaken.appliesTo(s.state.Load())
 }

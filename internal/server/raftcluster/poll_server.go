@@ -77,10 +77,14 @@ func (s *Shard) servePolls(c *raftbus.Conn) error {
 		return err
 	}
 	if from.Callee == s.engine.Cfg.RaftGroup {
-		s.notePoll()
+		s.notePoll(from.Cluster)
 	}
-	if s.name == "" {
-		return errors.New("it runs without raft-cluster")
+	// Such a follower does not name its leader, so that the caller goes on to tell the other nodes.
+	switch table := s.state.Load().Table; {
+	case table == nil:
+		return errNoCluster
+	case table.Cluster != from.Cluster:
+		return slottable.ErrOtherCluster
 	}
 	t, leader, err := s.leadingTenure()
 	if t != nil {
@@ -112,14 +116,10 @@ func (s *Shard) servePolls(c *raftbus.Conn) error {
 
 // meet takes note of a shard that polls this one. That is how a join becomes known, and the address of a new leader.
 func (t *tenure) meet(from *introduction) error {
-	st := t.state.Load()
-	if from.Cluster != st.Table.Cluster {
-		return slottable.ErrOtherCluster
-	}
 	if err := from.Group.check(); err != nil {
 		return err
 	}
-	if _, known := st.Table.Shards[from.Shard]; known {
+	if _, known := t.state.Load().Table.Shards[from.Shard]; known {
 		t.noteCall(from.Shard, &from.Group)
 		return nil
 	}

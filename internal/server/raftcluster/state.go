@@ -31,6 +31,8 @@ type state struct {
 
 	// Stale holds the slots of other shards in which this one may have keys, from an import or an export.
 	Stale []layout.Range `json:",omitempty"`
+	// Imported is the part of Stale that is from imports, so this shard has never served those keys.
+	Imported []layout.Range `json:",omitempty"`
 	// Epoch is the configuration epoch. As in Redis, it grows when the shard gains slots, beyond that of their last
 	// owner.
 	Epoch  uint64                      `json:",omitempty"`
@@ -59,7 +61,7 @@ type record struct {
 	Table     *slottable.Table            `json:",omitempty"`
 	Committed bool                        `json:",omitempty"` // the last table has committed
 	Stored    bool                        `json:",omitempty"`
-	Stale     []layout.Range              `json:",omitempty"`
+	Stale     []layout.Range              `json:",omitempty"` // an import of these slots begins
 	Trimmed   []layout.Range              `json:",omitempty"`
 	Groups    map[slottable.ShardID]group `json:",omitempty"`
 }
@@ -88,7 +90,9 @@ func (st *state) with(r *record) (*state, error) {
 			next.Epoch = epochOf(r.Table)
 		}
 	}
-	next.Stale = stale.Ranges()
+	imported := layout.SetOf(slices.Concat(st.Imported, r.Stale))
+	imported.Intersect(&stale)
+	next.Stale, next.Imported = stale.Ranges(), imported.Ranges()
 	if r.Committed {
 		next.Stored = next.mayReveal()
 		next.Committed, next.Pending = next.Table, false
@@ -240,7 +244,7 @@ func (k kind) Restore(snapshot []byte) error {
 			return err
 		}
 	}
-	if err := checkParts(st.Groups, st.Stale); err != nil {
+	if err := checkParts(st.Groups, slices.Concat(st.Stale, st.Imported)); err != nil {
 		return err
 	}
 	if st.Stored && (st.Committed == nil || st.Table == nil) {

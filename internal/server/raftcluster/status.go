@@ -16,7 +16,7 @@ import (
 // Problem implements raftnode.Shard. Only the leader knows why a shard is down, and how the shards differ.
 func (s *Shard) Problem() string {
 	st, t := s.state.Load(), s.tenure.Load()
-	if s.isMistaken() && s.engine.Conditions.Any(engine.MistakenForShard) {
+	if s.engine.Conditions.Any(engine.MistakenForShard) && s.isMistaken() {
 		return errMistaken.Error()
 	}
 	if s.name == "" || st.history == "" { // the node has not loaded the group's state

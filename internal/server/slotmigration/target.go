@@ -258,8 +258,8 @@ func (m *Manager) abortInvalidImports(w *keyspace.Worker) {
 			m.AbortImport(w, t.ID, errDemoted)
 		case err != nil:
 			m.AbortImport(w, t.ID, FailureReason("The source can no longer migrate the slots: "+err.Error()))
-		case imp.broken.Load() != nil:
-			m.AbortImport(w, t.ID, *imp.broken.Load())
+		case errors.Is(imp.Err(), errBroken): // errTargetFull is left to the next reply, so that the source can show it
+			m.AbortImport(w, t.ID, errBroken)
 		// This node has not finished the source's last command, so the source's silence does not count as a timeout.
 		case imp.session.IsPostponed() || imp.session.Blocked != nil:
 		case idle > int64(m.cfg.ReplTimeout):
