@@ -177,19 +177,21 @@ func raceSuitePhases(p *project, suites packageSet, c campaigns) []phase {
 }
 
 func failovers(p *project, c campaigns) []phase {
-	return durableRounds(p, c, "TestFailovers", "failovers", 500)
+	return durableRounds(p, c, "TestFailovers", "failovers", 500, 4)
 }
 
+// moves gives each cluster two cores. With less, its nine nodes spend their time on elections that no fault has caused.
 func moves(p *project, c campaigns) []phase {
-	return durableRounds(p, c, "TestSlotMoves", "moves", 1000)
+	return durableRounds(p, c, "TestSlotMoves", "moves", 1000, max(1, runtime.NumCPU()/2))
 }
 
 // durableRounds runs a test of the durable mode whose flag sets the number of its rounds.
-func durableRounds(p *project, c campaigns, test, flag string, fullSize float64) []phase {
+func durableRounds(p *project, c campaigns, test, flag string, fullSize float64, parallel int) []phase {
+	timeout := fmt.Sprintf("-timeout=%.0fm", 90*max(1, c.scale))
 	s := p.server("plain", plainBuild)
 	r := testRun{
 		server: s, env: c.settings(), packages: []string{"./" + durableSuite},
-		flags: []string{"-run=" + test, "-parallel=4", fmt.Sprintf("-timeout=%.0fm", 90*max(1, c.scale))},
+		flags: []string{"-run=" + test, fmt.Sprint("-parallel=", parallel), timeout},
 		args:  []string{"-" + flag + "=" + strconv.Itoa(max(1, int(fullSize*c.scale)))},
 	}
 	return []phase{
