@@ -159,11 +159,12 @@ func TestBestReplica(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s.Now, s.Offset = 10_000, 100
+	s.Now, s.Offset = 100_000, 100
 	for _, c := range []struct {
 		lower, higher, heardAt int64 // the offsets of the replicas with a lower and a higher ID
 		want                   bool
 	}{
+		{99, 0, s.Now, false}, {99, 0, s.Now - 1, false}, {99, 0, s.Now, true},
 		{99, 100, s.Now, true}, {100, 99, s.Now, false}, {99, 101, s.Now, false}, {99, 99, 0, false},
 	} {
 		lower, higher := s.Self.Master.Replicas[0], s.Self.Master.Replicas[2]

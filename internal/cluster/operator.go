@@ -234,16 +234,20 @@ func (s *State) Failover(mode FailoverMode) error {
 // of its master's writes than all others, or as many and the lowest ID. It needs their current offsets, and sends them
 // its own, so if all replicas are asked again and again, exactly one accepts.
 func (s *State) CheckBestReplica() error {
-	const maxOffsetAge = 2000
+	const maxOffsetAge, maxInterval = 2000, 10_000 // ms
 	if s.Self.Master == nil {
 		return nil // Failover explains it
 	}
 	s.broadcastPong(true)
+	previous := s.comparedAt
+	s.comparedAt = s.Now
 	for _, r := range s.Self.Master.Replicas {
+		// A replica also announces 0 while it loads, so that counts only if it has said so since the previous request.
+		mayHaveLoaded := r.Offset == 0 && (r.dataReceived < previous || s.Now-previous > maxInterval)
 		winsTie := r.Offset == s.Offset && r.Offset != 0 && r.ID < s.Self.ID
 		switch {
 		case r == s.Self:
-		case s.Now-r.dataReceived > maxOffsetAge:
+		case s.Now-r.dataReceived > maxOffsetAge || mayHaveLoaded:
 			return refuse("The offset of the replica %s is not known yet", r.ID)
 		case r.Offset > s.Offset || winsTie:
 			return refuse("The replica %s is a better candidate", r.ID)

@@ -84,8 +84,9 @@ type State struct {
 	nextSuspect int     // index of the suspect that was last included in gossip
 	samples     uint64  // number of gossip samples drawn
 
-	election election
-	manual   manualFailover
+	election   election
+	manual     manualFailover
+	comparedAt int64 // the time of the last call of CheckBestReplica
 	// when a replica of this master last requested votes or took over its slots; 0 if never; see mayBeReplaced
 	challengedAt      int64
 	postponedFailover *Node // the replica whose manual failover waits for a slot migration to finish

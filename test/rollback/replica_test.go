@@ -214,3 +214,31 @@ func TestReplicaOfUnknownAgeIsNoCandidate(t *testing.T) {
 	oracle.Eventually(t, "the timeout has passed", func() bool { return c.InfoInt(t, "uptime_in_seconds") > 2 })
 	wantInfo(t, replica, "replica_promotion_obstacle", "unconfirmed")
 }
+
+// Replicas that have restarted since their master was lost still find out which of them has the most data.
+func TestBestOfRestartedReplicas(t *testing.T) {
+	t.Parallel()
+	shards := deploytest.StartCluster(t, 2, "repl-rollback-timeout 1000")
+	master, stale, current := shards[0][0], shards[0][1], shards[0][2]
+	for i, n := range []*deploytest.Node{stale, current} {
+		write(t, master, fmt.Sprint("{b}", i), 2-i)
+		wantReply(t, n, "SAVE", "OK")
+		wantReply(t, n, "CLUSTER SAVECONFIG", "OK")
+		n.Kill(t)
+	}
+	master.Kill(t)
+	stale.Start(t)
+	current.Start(t)
+	awaitInfo(t, current, "loading", "0")
+	takesOver := func(n *deploytest.Node) bool {
+		reply, err := n.Do("CLUSTER", "FAILOVER", "TAKEOVER", "IFBEST")
+		check(t, err)
+		return !reply.IsError()
+	}
+	oracle.Eventually(t, "the replica with all writes takes over", func() bool {
+		if takesOver(stale) {
+			t.Fatal("the replica that lacks a write has taken over")
+		}
+		return takesOver(current)
+	})
+}

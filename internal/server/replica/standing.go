@@ -92,8 +92,10 @@ func (rp *Replicator) Candidacy(now time.Time) Candidacy {
 	if rp.Session != nil {
 		return Candidacy{Offset: offset, DataAge: now.UnixMilli() - rp.LastReceived.Load()}
 	}
-	c := Candidacy{DataAge: (now.Unix() - rp.staleSince()) * 1000, Unfit: rp.promotionObstacle() != noObstacle}
-	if known && !c.Unfit {
+	obstacle := rp.promotionObstacle()
+	c := Candidacy{DataAge: (now.Unix() - rp.staleSince()) * 1000, Unfit: obstacle != noObstacle}
+	// Unconfirmed data may be the best that is left, so the other replicas must be able to compare theirs with it.
+	if known && (!c.Unfit || obstacle == obstacleUnconfirmed) {
 		c.Offset = offset
 	}
 	return c
