@@ -337,6 +337,13 @@ func TestFirstJobNeedsNothing(t *testing.T) {
 	}
 }
 
+// A rollback must not evict keys, or load the files that an older revision has left under another name.
+func TestRollbackGuards(t *testing.T) {
+	wantText(t, "{mode: cluster, config: {maxmemory: 1mb, appenddirname: aof}}",
+		"--maxmemory=1048576", "cluster-slot-migration-eviction no", " config.appenddirname=aof ")
+	wantText(t, "{mode: cluster, resources: {limits: null}}", "--maxmemory=0")
+}
+
 func TestNullValues(t *testing.T) {
 	render(t, "vermilion", `{mode: durable, config: null, podAnnotations: null, affinity: null, backup: {enabled: true},
 		jobs: {podAnnotations: null}, auth: {password: a, existingSecret: null, existingNodeSecret: b}}`)
@@ -367,6 +374,11 @@ func TestBadValues(t *testing.T) {
 	for _, c := range []struct{ values, want string }{
 		{"mode: raft", "durable"},
 		{"{mode: durable, jobs: {allowEviction: true}}", "raise maxmemory"},
+		{"auth: {existingSecret: a, existingNodeSecret: a}", "existingNodeSecretKey"},
+		{"livenessProbe: {timeoutSeconds: 2}", "at least 4"},
+		{"config: {maxmemory: 1023mb}", "would be killed"},
+		{"config: {repl-backlog-size: 4gb}", "would be killed"},
+		{"{mode: sentinel, service: &s {type: NodePort, nodePort: 30001}, sentinel: {masterService: *s}}", "must differ"},
 		{"replicas: 3", "replicas"},
 		{"{mode: durable, replicaCount: 4}", "must be 3, 5 or 7"},
 		{"{mode: durable, persistence: {enabled: false}}", "needs persistence.enabled"},

@@ -406,6 +406,7 @@ type Config struct {
 	// maximum lag of the destination, in bytes, before writes are paused
 	ClusterSlotMigrationHandoffMaxLagBytes     int64
 	ClusterSlotMigrationWritePauseTimeout      int64 // maximum write pause in ms
+	ClusterSlotMigrationEviction               bool  // an import may cause the eviction of other keys
 	ClusterSlotMigrationSyncBufferDrainTimeout int64 // ms for the destination to apply its buffered writes
 	ClusterSlotMigrationMaxArchivedTasks       int   // number of finished migrations to remember
 	ClusterSlotMigrationLogMaxLen              int   // the same limit for Valkey's migration commands

@@ -285,3 +285,19 @@ func TestSettingFollowsTools(t *testing.T) {
 	run(true, "turned on", "redis-migrate", "--once", source.Addr, target.Addr)
 	wantCompression(t, to, "yes")
 }
+
+// A slot that does not fit, even compressed, stays at its source if the target may not evict for it.
+func TestMigrationWithoutEviction(t *testing.T) {
+	source, target := startShards(t, 2)
+	from, to := source.Client(t), target.Client(t)
+	for i := range 40 {
+		from.Must(t, "SET", "{b}large"+strconv.Itoa(i), strings.Repeat("v", 1<<19)) // too long to be compressed
+	}
+	to.Must(t, "SET", "{a}bystander", "1")
+	limit := strconv.FormatInt(countedMemory(t, to)+8<<20, 10)
+	to.Must(t, "CONFIG", "SET", "maxmemory", limit, "maxmemory-policy", "allkeys-lru")
+	to.Must(t, "CONFIG", "SET", "cluster-slot-migration-eviction", "no")
+	from.Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "3300", "3300", "NODE", idOf(t, to))
+	awaitMigration(t, from, "failed")
+	wantInfo(t, to, "evicted_keys", 0)
+}

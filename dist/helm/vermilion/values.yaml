@@ -112,7 +112,7 @@ config: {}
 jobs:
   # How long one waits for the servers. The time in which it moves data does not count.
   timeoutSeconds: 240
-  # In the mode cluster, removes shards even if the others lack the memory for their keys, and have to evict some.
+  # In the mode cluster, moves slots even to shards that lack the memory for them, and have to evict keys.
   allowEviction: false
   # Added to podAnnotations, also for the restore.
   podAnnotations: {}

@@ -125,7 +125,10 @@ func (m *Manager) paceTrim() bool {
 // found any. An import of that slot fails, so the Authority must check Import.Err when it decides. w must be inside the
 // gate, and hold no stripe locks.
 func (m *Manager) DropCopies(w *keyspace.Worker, isCopy func(slot int) bool) bool {
-	db, slot := m.space.FindHiddenKeys(w, isCopy)
+	db, slot := m.space.FindHiddenKeys(w, func(slot int) bool {
+		imp := m.importOf(slot)
+		return (imp == nil || !imp.task.committed) && isCopy(slot)
+	})
 	if db == nil {
 		return false
 	}

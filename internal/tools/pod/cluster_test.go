@@ -121,19 +121,17 @@ func TestTakeoverNeedsEvidence(t *testing.T) {
 	want(s.plan(), "TAKEOVER", "is newer than the loss")
 }
 
-// A shard that evicts must have room for all keys that move, because a few slots may hold most of them.
+// The keys of removed shards must fit now, and also after a rollback that lowers maxmemory.
 func TestRoomForRemovedShards(t *testing.T) {
 	for _, c := range []struct {
-		mode, policy string
-		moving       int
-		fits         bool
+		moving, nextLimit int
+		fits              bool
 	}{
-		{"cluster", "allkeys-lru", 40, true}, {"cluster", "allkeys-lru", 60, false},
-		{"cluster", "noeviction", 60, true}, {"cluster", "noeviction", 110, false},
-		{"durable", "allkeys-lru", 60, true}, {"durable", "allkeys-lru", 110, false},
+		{90, 100, true}, {90, 0, true}, {110, 100, false}, {110, 200, false},
+		{40, 80, true}, {90, 80, false}, {0, 40, false},
 	} {
-		shard := fields{"used_memory": "50", "maxmemory": "100", "maxmemory_policy": c.policy}
-		r := &resizer{pod: &pod{mode: c.mode}}
+		shard := fields{"used_memory": "50", "maxmemory": "100"}
+		r := &resizer{pod: &pod{maxmemory: c.nextLimit}}
 		if err := r.checkRoom([]fields{shard, shard}, c.moving); (err == nil) != c.fits {
 			t.Errorf("%+v: %v", c, err)
 		}

@@ -49,6 +49,7 @@ type pod struct {
 	service    string // the headless service of the servers
 	dir        string
 	configDir  string
+	maxmemory  int
 	mayEvict   bool
 	retire     string
 	timeout    time.Duration
@@ -83,7 +84,8 @@ func (p *pod) defineFlags(f *pflag.FlagSet) {
 	f.IntVar(&p.shardSize, "shard-size", 1, "the `NUMBER` of consecutive servers that form a shard")
 	f.StringVar(&p.mode, "mode", "", "the chart's `MODE`: sentinel, durable or cluster")
 	f.BoolVar(&p.hasShards, "shards", false, "the servers form a cluster")
-	f.BoolVar(&p.mayEvict, "allow-eviction", false, "remove shards even if the others lack the memory for their keys")
+	f.BoolVar(&p.mayEvict, "allow-eviction", false, "move slots even to shards that must evict keys for them")
+	f.IntVar(&p.maxmemory, "maxmemory", 0, "the `BYTES` that each server will be limited to after shrink, or 0")
 	f.StringVar(&p.service, "service", "", "the `HOST` of the headless service, which lists the pods that exist")
 	f.StringVar(&p.dir, "dir", "/data", "the server's `DIRECTORY`")
 	f.StringVar(&p.configDir, "config", "/config", "the `DIRECTORY` with the files layout and diagnostic")

@@ -166,7 +166,7 @@ func (r *resizer) nodes() (nodes []*remote.Node, via string, err error) {
 func (r *resizer) removeShards() error {
 	nodes, via, err := r.nodes()
 	var surplus []*remote.Node
-	weights, slots := []string{"rebalance", via, "--cluster-weight"}, 0
+	weights, slots := []string{"--cluster-weight"}, 0
 	for _, master := range nodes {
 		remains := func(n *remote.Node) bool {
 			return (n == master || n.Master == master.ID) && !r.isSurplus(addressOfNode(n))
@@ -182,11 +182,14 @@ func (r *resizer) removeShards() error {
 			return fmt.Errorf("waiting for the slot migrations of %s", v.addr)
 		}
 	}
+	if slots > 0 || (surplus != nil && r.maxmemory != 0) { // also after the move, whose shares may have been unequal
+		if err := r.checkRemainingShards(nodes, surplus); err != nil {
+			return err
+		}
+	}
 	switch {
 	case slots > 0:
-		if err = r.checkRemainingShards(nodes, surplus); err == nil {
-			err = r.manage(weights...)
-		}
+		err = r.rebalance(nodes, via, weights...)
 	case surplus != nil && r.mode == "durable":
 		err = r.manage("del-node", via, surplus[0].ID)
 	default:
@@ -217,28 +220,45 @@ func (r *resizer) checkRemainingShards(nodes, surplus []*remote.Node) error {
 			remaining = append(remaining, info)
 		}
 	}
-	if r.mode == "cluster" && len(remaining) != len(r.shards()) {
+	if r.mode == "cluster" && moving != 0 && len(remaining) != len(r.shards()) {
 		return refusal(fmt.Sprintf("the remaining pods have %d shards instead of %d; cluster.replicasPerShard cannot "+
 			"be changed", len(remaining), len(r.shards())))
 	}
 	return r.checkRoom(remaining, moving)
 }
 
-// checkRoom returns nil if the shards with the given INFO can take some bytes. An import that does not fit fails
-// without harm, unless it evicts. A shard where it would must have room for all bytes, which may be in one slot.
+// checkRoom returns nil if the shards with the given INFO can each take an equal share of some bytes, now and with the
+// maxmemory of this revision. A shard that gets more than it can hold makes the migration fail; see rebalance.
 func (r *resizer) checkRoom(shards []fields, moving int) error {
 	for _, info := range shards {
-		share, advice := moving/len(shards), ""
-		if r.mode == "cluster" && info["maxmemory_policy"] != "noeviction" {
-			share, advice = moving, ", or set jobs.allowEviction"
-		}
-		needed, limit := number(info["used_memory"])+share, number(info["maxmemory"])
-		if limit != 0 && needed > limit && !r.mayEvict {
-			return refusal(fmt.Sprintf("a remaining shard may need %d MB, but its maxmemory is %d MB; raise that in "+
-				"an upgrade of its own%s", needed>>20, limit>>20, advice))
+		needed, limit := number(info["used_memory"])+moving/len(shards), number(info["maxmemory"])
+		switch {
+		case r.mayEvict:
+		case r.maxmemory != 0 && needed > r.maxmemory && r.maxmemory != limit:
+			return refusal(fmt.Sprintf("a remaining shard needs %d MB, but this revision has a maxmemory of %d MB; "+
+				"upgrade to one with more", needed>>20, r.maxmemory>>20))
+		case limit != 0 && needed > limit && moving != 0:
+			return refusal(fmt.Sprintf("a remaining shard needs %d MB, but its maxmemory is %d MB; raise that in an "+
+				"upgrade of its own, or in the mode cluster set jobs.allowEviction", needed>>20, limit>>20))
 		}
 	}
 	return nil
+}
+
+// rebalance moves slots. In the mode cluster, it first tells the masters whether they may evict keys for that.
+func (r *resizer) rebalance(nodes []*remote.Node, via string, options ...string) error {
+	command := []string{"CONFIG", "SET", "cluster-slot-migration-eviction", "no"}
+	if r.mayEvict {
+		command[3] = "yes"
+	}
+	for _, n := range nodes {
+		if r.mode == "cluster" && n.Is("master") && !mayBeGone(n) {
+			if _, err := r.client.call(addressOfNode(n), command...); err != nil {
+				return err
+			}
+		}
+	}
+	return r.manage(append([]string{"rebalance", via}, options...)...)
 }
 
 // resize runs after the pods have been added or removed.
@@ -330,7 +350,7 @@ func (r *resizer) fillShards(nodes []*remote.Node, via string) error {
 			return err
 		}
 	}
-	err := r.manage("rebalance", via, "--cluster-use-empty-masters")
+	err := r.rebalance(nodes, via, "--cluster-use-empty-masters")
 	r.unbalanced = err != nil
 	return err
 }

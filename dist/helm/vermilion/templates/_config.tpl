@@ -33,6 +33,7 @@ include /secrets/auth.conf
 {{- end }}
 {{- if eq .Values.mode "cluster" }}
 {{- $_ := set $defaults "cluster-node-timeout" 5000 }}
+{{- $_ := set $defaults "cluster-slot-migration-eviction" "no" }}
 {{- /* A certificate cannot name the pods' IP addresses, which change. */}}
 {{- $_ := set $defaults "cluster-preferred-endpoint-type" (ternary "hostname" "ip" .Values.tls.enabled) }}
 {{ include "vermilion.clusterConfig" . }}
@@ -55,10 +56,25 @@ include /secrets/auth.conf
 {{- end }}
 {{- end }}
 
+{{/* The bytes of a parameter that is a size: (list $ NAME DEFAULT). */}}
+{{- define "vermilion.configBytes" -}}
+{{- $name := index . 1 }}
+{{- $text := include "vermilion.configValue" (dig $name (last .) ((first .).Values.config | default (dict))) | lower }}
+{{- $number := regexFind "^[0-9]+" $text }}
+{{- $units := dict "" 1 "b" 1 "k" 1e3 "kb" 0x1p10 "m" 1e6 "mb" 0x1p20 "g" 1e9 "gb" 0x1p30 }}
+{{- $unit := get $units (trimPrefix $number $text) }}
+{{- if not (and $number $unit) }}
+  {{- fail (printf "config.%s is %s, but must be in the units of redis.conf, such as 500mb or 2gb." $name $text) }}
+{{- end }}
+{{- mulf $number $unit | int64 }}
+{{- end }}
+
 {{/* What must not change under a volume. redis-pod records it there, and starts no server if it differs. */}}
 {{- define "vermilion.layout" -}}
 mode={{ .Values.mode }}
 {{- if eq .Values.mode "cluster" }} cluster.replicasPerShard={{ .Values.cluster.replicasPerShard }}{{ end }}
 {{- if has .Values.mode (list "sentinel" "cluster") }} tls.enabled={{ .Values.tls.enabled }}{{ end }}
+{{- range $name, $value := pick (.Values.config | default (dict)) "appenddirname" "appendfilename" "dbfilename"
+  "cluster-config-file" }} config.{{ $name }}={{ $value }}{{ end }}
 {{- if ne .Values.mode "standalone" }} node-password=${NODE_PASSWORD}{{ end }}
 {{- end }}

@@ -9,6 +9,17 @@
 {{- include "vermilion.validateFailover" . }}
 {{- include "vermilion.validateChange" . }}
 {{- include "vermilion.validateJoinToken" . }}
+{{- include "vermilion.validateNodeKey" . }}
+{{- end }}
+
+{{- define "vermilion.validateNodeKey" -}}
+{{- $passwords := include "vermilion.passwords" . | fromJsonArray }}
+{{- $node := first $passwords }}
+{{- range rest $passwords }}
+  {{- if and (eq .secret $node.secret) (eq .key $node.key) }}
+    {{- fail "The user node would have a client's password. Set auth.existingNodeSecretKey to a key of its own." }}
+  {{- end }}
+{{- end }}
 {{- end }}
 
 {{/* Fails with a sentence that is given in parts. */}}
@@ -51,6 +62,13 @@
   {{- if has (tpl . $) (list $name (print $name "-node")) }}
     {{- fail (printf "%s is the name of the chart's own Secret. Give your Secret another name." .) }}
   {{- end }}
+{{- end }}
+{{- $nodePort := int $v.service.nodePort }}
+{{- if and $nodePort (eq $v.mode "sentinel") (eq $nodePort (int $v.sentinel.masterService.nodePort)) }}
+  {{- fail "service.nodePort and sentinel.masterService.nodePort must differ." }}
+{{- end }}
+{{- if lt (int (dig "timeoutSeconds" 1 ($v.livenessProbe | default (dict)))) 4 }}
+  {{- fail "livenessProbe.timeoutSeconds must be at least 4, or a slow command would get a working server killed." }}
 {{- end }}
 {{- range $user, $values := $v.auth.aclUsers }}
   {{- if has $user (list "default" "node") }}
@@ -97,17 +115,13 @@
   {{- end }}
 {{- end }}
 {{- $limit := dig "limits" "memory" "" ($v.resources | default (dict)) }}
-{{- $text := include "vermilion.configValue" (dig "maxmemory" 0 ($v.config | default (dict))) | lower }}
-{{- $number := regexFind "^[0-9]+" $text }}
-{{- $units := dict "" 1 "b" 1 "k" 1e3 "kb" 0x1p10 "m" 1e6 "mb" 0x1p20 "g" 1e9 "gb" 0x1p30 }}
-{{- $unit := get $units (trimPrefix $number $text) }}
-{{- if not (and $number $unit) }}
-  {{- fail (printf "config.maxmemory is %s, but must be in the units of redis.conf, such as 500mb or 2gb." $text) }}
-{{- end }}
-{{- $bytes := mulf $number $unit | int64 }}
-{{- if and $limit $bytes (ge $bytes (include "vermilion.bytes" ($limit | default 0) | int64)) }}
-  {{- include "vermilion.fail" (list "config.maxmemory is" (print $text ",") "but the server would be killed at"
-    "resources.limits.memory, which is" (print $limit ".") "Raise the limit, or leave maxmemory to the chart.") }}
+{{- range $name := list "maxmemory" "repl-backlog-size" }}
+  {{- $bytes := include "vermilion.configBytes" (list $ $name 0) | int64 }}
+  {{- /* The rest of the server needs at least 60 MiB; see vermilion.maxmemory. */}}
+  {{- if and $limit $bytes (gt (add $bytes (mul 60 1024 1024)) (include "vermilion.bytes" ($limit | default 0) | int64)) }}
+    {{- include "vermilion.fail" (list (print "config." $name) "is too large, because the server would be killed at"
+      "resources.limits.memory, which is" (print $limit ".") "Raise the limit, or leave" $name "to the chart.") }}
+  {{- end }}
 {{- end }}
 {{- end }}
 

@@ -1,6 +1,8 @@
 {{- /* Every revision has these jobs, because a rollback runs the hooks of the revision to which it returns. */}}
 {{- if ne .Values.mode "standalone" }}
-{{- $shrink := concat (list "redis-pod" "shrink") (include "vermilion.revisionOptions" . | fromJsonArray) | toJson }}
+{{- $maxmemory := include "vermilion.configBytes" (list . "maxmemory" (include "vermilion.maxmemory" .)) }}
+{{- $shrink := list "redis-pod" "shrink" (print "--maxmemory=" $maxmemory) }}
+{{- $shrink = concat $shrink (include "vermilion.revisionOptions" . | fromJsonArray) | toJson }}
 {{ include "vermilion.hook" (list . "shrink" "pre-upgrade,pre-rollback" $shrink) }}
 {{- end }}
 {{- if eq .Values.mode "durable" }}
