@@ -378,7 +378,7 @@ func TestBadValues(t *testing.T) {
 		{"livenessProbe: {timeoutSeconds: 2}", "at least 4"},
 		{"config: {maxmemory: 1023mb}", "would be killed"},
 		{"config: {repl-backlog-size: 4gb}", "would be killed"},
-		{"{mode: sentinel, service: &s {type: NodePort, nodePort: 30001}, sentinel: {masterService: *s}}", "must differ"},
+		{"{mode: sentinel, service: &s {type: NodePort, nodePort: 30001}, sentinel: {masterService: *s}}", "differ"},
 		{"replicas: 3", "replicas"},
 		{"{mode: durable, replicaCount: 4}", "must be 3, 5 or 7"},
 		{"{mode: durable, persistence: {enabled: false}}", "needs persistence.enabled"},

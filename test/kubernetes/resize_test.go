@@ -49,7 +49,7 @@ func TestShards(t *testing.T) {
 	})
 }
 
-// abandonHook checks that a job for which Helm no longer waits is deleted, and so cannot work against the next revision.
+// abandonHook checks that a job for which Helm no longer waits is deleted. It would work against the next revision.
 func (r *release) abandonHook() {
 	r.t.Helper()
 	args := slices.Concat([]string{"upgrade", r.name, chart, "--namespace", r.namespace}, r.values,

@@ -149,9 +149,10 @@ func TestSignOfLife(t *testing.T) {
 	metrics := httptest.NewServer(http.NotFoundHandler())
 	defer metrics.Close()
 	for name, p := range map[string]*pod{
-		"flooded metrics port": {ip: "127.0.0.1", self: data, metricsAddr: silent.Addr().String()},
-		"slow command":         {ip: "127.0.0.1", self: silent.Addr().String(), metricsAddr: metrics.Listener.Addr().String()},
+		"flooded metrics port": {self: data, metricsAddr: silent.Addr().String()},
+		"slow command":         {self: silent.Addr().String(), metricsAddr: metrics.Listener.Addr().String()},
 	} {
+		p.ip = "127.0.0.1"
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		p.awaitSignOfLife(ctx)
 		if ctx.Err() != nil {
@@ -161,7 +162,7 @@ func TestSignOfLife(t *testing.T) {
 	}
 }
 
-// An empty first shard does not mean that there is no cluster, whose other shards could then be removed with their keys.
+// An empty first shard does not mean that there is no cluster, and that the other shards can simply be removed.
 func TestLostFirstShard(t *testing.T) {
 	first, _ := fakeServer(t, "raft_is_leader:1")
 	second, _ := fakeServer(t, "raft_is_leader:1 raft_cluster_id:abc raft_shard_state:active")

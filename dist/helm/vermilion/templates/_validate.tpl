@@ -118,7 +118,8 @@
 {{- range $name := list "maxmemory" "repl-backlog-size" }}
   {{- $bytes := include "vermilion.configBytes" (list $ $name 0) | int64 }}
   {{- /* The rest of the server needs at least 60 MiB; see vermilion.maxmemory. */}}
-  {{- if and $limit $bytes (gt (add $bytes (mul 60 1024 1024)) (include "vermilion.bytes" ($limit | default 0) | int64)) }}
+  {{- $needed := add $bytes (mul 60 1024 1024) }}
+  {{- if and $limit $bytes (gt $needed (include "vermilion.bytes" ($limit | default 0) | int64)) }}
     {{- include "vermilion.fail" (list (print "config." $name) "is too large, because the server would be killed at"
       "resources.limits.memory, which is" (print $limit ".") "Raise the limit, or leave" $name "to the chart.") }}
   {{- end }}
