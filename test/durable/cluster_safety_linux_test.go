@@ -17,8 +17,8 @@ func fillSlot(t *testing.T, g *grouptest.Group, slot, keys int) {
 	g.Must(t, "EVAL", script, "1", keyIn(slot, ""), strconv.Itoa(keys))
 }
 
-// leaveRoom sets the maxmemory of a group to some bytes more than its leader uses.
-func leaveRoom(t *testing.T, g *grouptest.Group, policy string, bytes int64) {
+// limitMemory sets the maxmemory of a group to some bytes more than its leader uses.
+func limitMemory(t *testing.T, g *grouptest.Group, policy string, bytes int64) {
 	t.Helper()
 	limit := g.AwaitLeader(t).Client(t).InfoInt(t, "used_memory") + bytes
 	g.Must(t, "CONFIG", "SET", "maxmemory-policy", policy, "maxmemory", fmt.Sprint(limit))
@@ -46,12 +46,12 @@ func TestImportEvictsNothing(t *testing.T) {
 	}
 	fillSlot(t, from, lowSlot, 2000)
 	fillSlot(t, to, highSlot, 300)
-	leaveRoom(t, to, "allkeys-lru", 8<<20)
+	limitMemory(t, to, "allkeys-lru", 8<<20)
 	begin()
 	wantFailure(":300")
 
 	// All keys have arrived when the target's own clients need the memory.
-	leaveRoom(t, to, "allkeys-lru", 30<<20)
+	limitMemory(t, to, "allkeys-lru", 30<<20)
 	from.Must(t, "DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", "1")
 	begin()
 	awaitReply(t, target, "keys=2300", "INFO", "keyspace")
@@ -83,7 +83,7 @@ func TestLeftoverImportEvictsNothing(t *testing.T) {
 	}
 	defer killAll(t, from.Nodes)
 	to.Transfer(t, to.Others(target)[0])
-	leaveRoom(t, to, "allkeys-lru", 2<<20)
+	limitMemory(t, to, "allkeys-lru", 2<<20)
 	for i := range 10 {
 		fillSlot(t, to, highSlot+i, 100)
 	}
@@ -136,7 +136,10 @@ func TestWipedShardWithoutParameter(t *testing.T) {
 		for _, line := range []string{"SET @ v", "GET @", "EVAL return(1) 1 @", "BLPOP @ 1"} {
 			wantReply(t, leader, "CLUSTERDOWN", strings.Fields(strings.ReplaceAll(line, "@", key))...)
 		}
-		wantReply(t, leader, "OK", "SAVE")
+		download := oracle.ToolCommand(t, "redis-cli", "-p", leader.Port, "-a", "secret", "--rdb", t.TempDir()+"/rdb")
+		if output, err := download.CombinedOutput(); err != nil {
+			t.Fatalf("redis-cli --rdb: %v\n%s", err, output)
+		}
 	}
 	wantRefusals(restartAll((*grouptest.Node).Wipe, nil))
 

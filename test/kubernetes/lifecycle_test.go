@@ -141,8 +141,8 @@ func TestDisks(t *testing.T) {
 	})
 }
 
-// TestMostMastersLoseTheirDisks leaves too few masters for an election.
-func TestMostMastersLoseTheirDisks(t *testing.T) {
+// TestTwoMastersLoseTheirDisks leaves too few masters for an election.
+func TestTwoMastersLoseTheirDisks(t *testing.T) {
 	inModes(t, []string{"cluster"}, func(t *testing.T, r *release) {
 		var d dataset
 		r.install()

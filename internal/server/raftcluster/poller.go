@@ -147,7 +147,8 @@ func (c *contact) pollAt(g *group, attempt int, answered func()) error {
 	st := c.state.Load()
 	// A node that has replaced all known ones cannot prove who it is, unless one side shows the password first.
 	to := raftbus.Target{Address: address, Shard: &raftbus.Shard{Name: g.Name, Keys: g.Keys, MayBeNew: g.Down}}
-	conn, err := c.bus.Dial(ctx, to, pollService, introduction{st.Table.Cluster, st.Table.Self, c.ownGroup(st), g.Name})
+	hello := introduction{Cluster: st.Table.Cluster, Shard: st.Table.Self, Group: c.ownGroup(st), Callee: g.Name}
+	conn, err := c.bus.Dial(ctx, to, pollService, hello)
 	if err == nil {
 		defer conn.Close()
 		watchdog.Stop()

@@ -122,7 +122,7 @@ func TestTakeoverNeedsEvidence(t *testing.T) {
 }
 
 // The keys of removed shards must fit now, and also after a rollback that lowers maxmemory.
-func TestRoomForRemovedShards(t *testing.T) {
+func TestCapacityForRemovedShards(t *testing.T) {
 	for _, c := range []struct {
 		moving, nextLimit int
 		fits              bool
@@ -132,7 +132,7 @@ func TestRoomForRemovedShards(t *testing.T) {
 	} {
 		shard := fields{"used_memory": "50", "maxmemory": "100"}
 		r := &resizer{pod: &pod{maxmemory: c.nextLimit}}
-		if err := r.checkRoom([]fields{shard, shard}, c.moving); (err == nil) != c.fits {
+		if err := r.checkCapacity([]fields{shard, shard}, c.moving); (err == nil) != c.fits {
 			t.Errorf("%+v: %v", c, err)
 		}
 	}

@@ -224,12 +224,12 @@ func (r *resizer) checkRemainingShards(nodes, surplus []*remote.Node) error {
 		return refusal(fmt.Sprintf("the remaining pods have %d shards instead of %d; cluster.replicasPerShard cannot "+
 			"be changed", len(remaining), len(r.shards())))
 	}
-	return r.checkRoom(remaining, moving)
+	return r.checkCapacity(remaining, moving)
 }
 
-// checkRoom returns nil if the shards with the given INFO can each take an equal share of some bytes, now and with the
-// maxmemory of this revision. A shard that gets more than it can hold makes the migration fail; see rebalance.
-func (r *resizer) checkRoom(shards []fields, moving int) error {
+// checkCapacity returns nil if the shards with the given INFO can each take an equal share of some bytes, now and with
+// the maxmemory of this revision. A shard that gets more than it can hold makes the migration fail; see rebalance.
+func (r *resizer) checkCapacity(shards []fields, moving int) error {
 	for _, info := range shards {
 		needed, limit := number(info["used_memory"])+moving/len(shards), number(info["maxmemory"])
 		switch {
