@@ -10,6 +10,7 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 
 	"vermilion/internal/base/crc"
 	"vermilion/internal/config"
@@ -222,22 +223,28 @@ func (s *Shard) meet(args []string) error {
 }
 
 // relocate is CLUSTER MEET on a member. It tells the leader where to find the other shards, after all have moved at
-// once.
+// once. It goes on until the shard at the address answers, because that one may not have logged its own move yet.
 func (t *tenure) relocate(address config.RaftAddress) error {
-	from, err := t.fetchSeed(address)
-	if err == nil && from.Table.Cluster != t.state.Load().Table.Cluster {
-		err = slottable.ErrOtherCluster
-	}
-	if err != nil {
-		return fmt.Errorf("%s: %w (this group is already a shard; to add another, send CLUSTER MEET to that one)",
-			address.Client(), err)
-	}
-	for id, g := range from.Groups {
-		if !g.Down {
-			t.noteCall(id, &g)
+	for began := time.Now(); time.Since(began) < t.operationTimeout() && t.ctx.Err() == nil; {
+		from, err := t.fetchSeed(address)
+		own := t.state.Load().Table
+		if err == nil && from.Table.Cluster != own.Cluster {
+			err = slottable.ErrOtherCluster
+		}
+		if err != nil {
+			return fmt.Errorf("%s: %w (this group is already a shard; to add another, send CLUSTER MEET to that one)",
+				address.Client(), err)
+		}
+		for id, g := range from.Groups {
+			if !g.Down {
+				t.suggest(id, g.leaderAddress())
+			}
+		}
+		if id := from.Table.Self; !own.Polls(id) || await(t.ctx, t.timeout, func() bool { return t.reaches(id) }) {
+			return nil
 		}
 	}
-	return nil
+	return errStillMay
 }
 
 // fetchSeed asks the leader of the group that has a node at an address.

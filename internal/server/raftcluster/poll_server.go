@@ -31,6 +31,8 @@ type poll struct {
 	Full     bool
 	Wait     time.Duration // for at most this long
 	UsersSum uint64        // if the answer would have the same users, it leaves them out
+	// From is the caller's address. The one in the introduction is out of date if its group had only just moved.
+	From string
 }
 
 // An answer is the reply to a poll. It is empty if there is no news.
@@ -104,6 +106,7 @@ func (s *Shard) servePolls(c *raftbus.Conn) error {
 		if t == nil {
 			return writeJSON(c, answer{Leader: leader})
 		}
+		t.suggest(from.Shard, p.From)
 		var a answer
 		if a, sent, err = t.answer(p, sent); err != nil {
 			return err

@@ -64,7 +64,7 @@ func (t *tenure) contactMembers(table *slottable.Table) {
 func (t *tenure) noteCall(id slottable.ShardID, from *group) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	c, leader := t.contacts[id], busAddress(from.Nodes[from.Leader])
+	c, leader := t.contacts[id], from.leaderAddress()
 	if c != nil && (c.address != leader || c.failure != nil) {
 		c.hint = leader
 		c.hangUp()
@@ -72,14 +72,27 @@ func (t *tenure) noteCall(id slottable.ShardID, from *group) {
 	}
 }
 
-// suggest makes the next attempt to poll a shard go to the leader that a third shard has named.
-func (t *tenure) suggest(id slottable.ShardID, g *group) {
+// suggest makes the next attempt to poll a shard go to an address, unless the shard answers.
+func (t *tenure) suggest(id slottable.ShardID, address string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if c := t.contacts[id]; c != nil && c.hint == "" {
-		c.hint = busAddress(g.Nodes[g.Leader])
+	if c := t.contacts[id]; c != nil && c.hint == "" && !c.answers() {
+		c.hint = address
 	}
 }
+
+// reaches reports whether a shard answers the polls of this one.
+func (t *tenure) reaches(id slottable.ShardID) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c := t.contacts[id]
+	return c != nil && c.answers()
+}
+
+// answers is called with tenure.mu held.
+func (c *contact) answers() bool { return c.latest != nil && c.failure == nil }
+
+func (g *group) leaderAddress() string { return busAddress(g.Nodes[g.Leader]) }
 
 func busAddress(n discovery.Node) string {
 	return config.RaftAddress{Host: n.Host, Port: n.Port, BusPort: n.BusPort}.String()
@@ -188,7 +201,8 @@ func (c *contact) converse(answered func(), ask func(poll) (answer, error)) erro
 	})
 	for full := true; err == nil && !c.hasLeftForGood(); {
 		var a answer
-		a, err = ask(poll{Full: full, Wait: c.timeout, UsersSum: c.report.Load().Users.Sum})
+		own := c.report.Load()
+		a, err = ask(poll{Full: full, Wait: c.timeout, UsersSum: own.Users.Sum, From: own.Group.leaderAddress()})
 		switch {
 		case err != nil:
 			return err
@@ -291,7 +305,7 @@ func (c *contact) takeInDetails(w *keyspace.Worker, a *answer) (err error) {
 			g.Down = false
 			errs = append(errs, c.setGroup(w, id, g))
 		case known.Down && !g.Down: // only that shard's own word counts, but it may have moved
-			c.suggest(id, &g)
+			c.suggest(id, g.leaderAddress())
 		}
 	}
 	var conflicts []string

@@ -166,12 +166,12 @@ func TestLocalGroupWithPortInUse(t *testing.T) {
 
 // A local cluster keeps its keys when it continues on other ports, where its shards have to find each other again.
 func TestLocalCluster(t *testing.T) {
-	port, dir := consecutivePorts(t, 12), t.TempDir()
+	port, dir := consecutivePorts(t, 24), t.TempDir()
 	cli := func(port int, args ...string) string {
 		out, _ := oracle.ToolCommand(t, "redis-cli", append([]string{"-c", "-p", strconv.Itoa(port)}, args...)...).Output()
 		return strings.TrimSpace(string(out))
 	}
-	for _, first := range []int{port, port + 6} {
+	for _, first := range []int{port, port + 6, port + 12, port + 18} {
 		g := startLocalGroup(t, first, "--shards", "2", "--dir", dir)
 		g.awaitNumbers(t, "redis-cli -c -p", 1)
 		for _, key := range []string{"a", "b"} { // they are on different shards
