@@ -141,6 +141,20 @@ func TestStateOnAFollower(t *testing.T) {
 	t.Error("maxclients has changed on all nodes")
 }
 
+// A follower has a change once it has applied the commit index that the leader reports after acknowledging it.
+func TestCommitIndexCoversAcknowledgedChanges(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout})
+	leader := g.AwaitHealthy(t)
+	for i := range 20 {
+		before := status(t, leader).CommitIndex
+		g.Must(t, "ACL", "SETUSER", fmt.Sprint("user", i))
+		if after := status(t, leader).CommitIndex; after <= before {
+			t.Fatalf("the commit index went from %d to %d", before, after)
+		}
+	}
+}
+
 func TestUncommittedStateIsRolledBack(t *testing.T) {
 	t.Parallel()
 	g := grouptest.Start(t, grouptest.Options{Relayed: true})

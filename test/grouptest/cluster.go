@@ -196,10 +196,11 @@ func (n *Node) BeginMove(target *Node, first, last int) error {
 // leaders and their slots.
 func (c *Cluster) AwaitSettled(t testing.TB) {
 	t.Helper()
+	goals := make([]Status, len(c.Shards))
 	_, err := c.Shards[0].await(func() (*Node, error) {
 		var views []string
-		for _, g := range c.Shards {
-			if _, err := g.healthyLeader(); err != nil {
+		for i, g := range c.Shards {
+			if _, err := g.healthyLeader(&goals[i]); err != nil {
 				return nil, err
 			}
 			for _, n := range g.Nodes {

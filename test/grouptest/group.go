@@ -131,7 +131,7 @@ func (g *Group) Launch() (*Node, error) {
 			return nil, err
 		}
 	}
-	return g.await(g.healthyLeader)
+	return g.awaitHealthy()
 }
 
 // Close kills all nodes. It returns an error if one of them has crashed.

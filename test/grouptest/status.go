@@ -102,7 +102,7 @@ func (g *Group) AwaitLeader(t testing.TB) *Node {
 // leader. Afterwards, the group can lose another disk.
 func (g *Group) AwaitHealthy(t testing.TB) *Node {
 	t.Helper()
-	leader, err := g.await(g.healthyLeader)
+	leader, err := g.awaitHealthy()
 	check(t, err)
 	return leader
 }
@@ -113,7 +113,7 @@ func (g *Group) AwaitSameDigest(t testing.TB) string {
 	t.Helper()
 	var digests []string
 	_, err := g.await(func() (*Node, error) {
-		leader, err := g.healthyLeader()
+		leader, err := g.healthyLeader(new(Status))
 		if err != nil {
 			return nil, err
 		}
@@ -189,14 +189,24 @@ func (g *Group) leader() (leader *Node, status Status, err error) {
 	return leader, status, nil
 }
 
-// healthyLeader returns the leader if the condition of AwaitHealthy holds.
-func (g *Group) healthyLeader() (*Node, error) {
+func (g *Group) awaitHealthy() (*Node, error) {
+	var goal Status
+	return g.await(func() (*Node, error) { return g.healthyLeader(&goal) })
+}
+
+// healthyLeader returns the leader if the condition of AwaitHealthy holds. goal is a status of the leader that the
+// followers must reach. It is kept between calls, because they might never be seen to reach the latest one under load.
+func (g *Group) healthyLeader(goal *Status) (*Node, error) {
 	leader, status, err := g.leader()
 	if err != nil {
 		return nil, err
 	}
 	if len(status.Members) != len(g.Nodes) {
 		return nil, fmt.Errorf("the members are %+v, want %s", status.Members, g.Nodes)
+	}
+	sameVote := func(a, b Member) bool { return a.ID == b.ID && a.Role == b.Role }
+	if goal.Term != status.Term || !slices.EqualFunc(goal.Members, status.Members, sameVote) {
+		*goal = status
 	}
 	for _, n := range g.Others(leader) {
 		s, err := n.Status()
@@ -206,7 +216,7 @@ func (g *Group) healthyLeader() (*Node, error) {
 		member := status.member(n)
 		isVoter := member != nil && member.ID == s.ID && member.Role == "voter"
 		follows := s.Role == "follower" && s.Ready && s.Term == status.Term
-		if !isVoter || !follows || s.AppliedIndex < status.CommitIndex {
+		if !isVoter || !follows || s.AppliedIndex < goal.CommitIndex {
 			return nil, fmt.Errorf("%s has not caught up: %+v\nleader: %+v", n, s, status)
 		}
 	}

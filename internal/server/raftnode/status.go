@@ -84,6 +84,10 @@ func lagOf(s *raftgroup.Status, m *raftgroup.MemberStatus) int64 {
 // raftStatus implements RAFT STATUS.
 func (g *Group) raftStatus(_ *engine.Session, c *command.Ctx) {
 	s := g.status.Load()
+	if s.Role == raftgroup.Leader {
+		// Clients compare the followers with this commit index, so it must cover every acknowledged write.
+		g.withNode(func(n *raftgroup.Node) { s = new(n.Status()) })
+	}
 	text := func(name, value string) {
 		c.BulkString(name)
 		c.BulkString(value)
