@@ -84,13 +84,13 @@ func (s *script) baseAfterClaim(keys ...string) {
 	s.base("b", 10, keys...)
 }
 
-// logUntilClaim adds a segment of shard b that also has the claim at its end.
-func (s *script) logUntilClaim(second int, command string, first, last int) {
-	start, size := s.tips["b"], len(oracle.AppendCommand(nil, strings.Fields(command)...))
-	s.tips["b"] = format.Mark{Offset: start.Offset + int64(size), Time: s.at(second)}
-	s.queueClaim("b", 3, first, last)
-	s.tips["b"] = start
-	s.log("b", second, command)
+// logUntilClaim adds a segment that also has the claim at its end.
+func (s *script) logUntilClaim(shard string, second int, command string, first, last int) {
+	start, size := s.tips[shard], len(oracle.AppendCommand(nil, strings.Fields(command)...))
+	s.tips[shard] = format.Mark{Offset: start.Offset + int64(size), Time: s.at(second)}
+	s.queueClaim(shard, 3, first, last)
+	s.tips[shard] = start
+	s.log(shard, second, command)
 }
 
 // A new shard's last claim before the restored time is older than its first base. It supplies the slots that its log
@@ -115,7 +115,7 @@ func TestClaimPrecedesFirstBase(t *testing.T) {
 			s, v := newGrowthScript(t), newViewer(t, oracle.Ours(t))
 			s.baseAfterClaim(earlyKey, lateKey)
 			s.log("b", 20, c.before)
-			s.logUntilClaim(40, c.after, c.first, c.last)
+			s.logUntilClaim("b", 40, c.after, c.first, c.last)
 			if l := s.list(); !l.offers(s.at(30)) {
 				t.Errorf("the time is not offered: %+v", l)
 			}
@@ -135,9 +135,35 @@ func TestClaimInGap(t *testing.T) {
 	s.base("b", 6, earlyKey)
 	s.claim("b", 2, 0, 0)
 	s.baseAfterClaim()
-	s.logUntilClaim(40, "REPLCONF capa slots-imported:0", 0, 0)
+	s.logUntilClaim("b", 40, "REPLCONF capa slots-imported:0", 0, 0)
 	wantRefusalWith(t, v.restore(s.repository, timeFlag(s.at(30))...), "cannot be restored")
 	if l := s.list(); l.offers(s.at(30)) {
 		t.Errorf("the time is offered: %+v", l)
+	}
+}
+
+// A slot leaves key by key, loses its key at its new owner, and returns empty, all between two claims. Only the log of
+// the other shard tells that from a client's DEL.
+func TestSlotReturnsEmpty(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		elsewhere string // the command in the log of shard b before the restored time
+		want      counters
+	}{
+		"the key has moved":   {"SET " + earlyKey + " 7", counters{earlyKey: 7, lateKey: 7}},
+		"the key was deleted": {"PING", counters{lateKey: 7}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s, v := newScript(t, "a", "b"), newViewer(t, oracle.Ours(t))
+			s.log("a", 1, "MSET "+earlyKey+" 7 "+lateKey+" 7")
+			s.claim("a", 1, 0, 1)
+			s.claim("b", 2, 2, crc.Slots-1)
+			s.log("b", 5, c.elsewhere)
+			s.log("a", 5, "DEL "+earlyKey)
+			s.logUntilClaim("b", 40, "DEL "+earlyKey, 2, crc.Slots-1)
+			s.logUntilClaim("a", 40, "PING", 0, 1)
+			s.into(v, timeFlag(s.at(30))...)
+			v.wantCounters(t, c.want)
+		})
 	}
 }

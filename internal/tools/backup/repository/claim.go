@@ -33,6 +33,15 @@ type Claim struct {
 // Owned returns all slots that the master owned.
 func (c Claim) Owned() layout.SlotSet { return slices.Concat(c.Slots, c.Migrating).Set() }
 
+// Held returns the slots of which the master may have had keys: its own, and those that it was importing.
+func (c Claim) Held() layout.SlotSet {
+	ranges := slices.Concat(c.Slots, c.Migrating)
+	for _, imp := range c.Imports {
+		ranges = append(ranges, imp.Slots...)
+	}
+	return ranges.Set()
+}
+
 // An Import describes slots whose keys are divided between two shards, because they are being migrated one by one. The
 // four offsets were read in the order of the fields, each after the previous reply. So a key that had left the source
 // by SourceEnd had reached the target by TargetEnd, and one that reached it after TargetStart left after SourceStart.

@@ -66,7 +66,14 @@ func (a *arrivals) endOfImport(args [][]byte) (slots layout.SlotSet, isComplete 
 // readArrivals reads what the repository has of the log between the claims on both sides of a shard's cut.
 func (s *selection) readArrivals(sh *shard) (*arrivals, error) {
 	a := &arrivals{cut: sh.Position.Offset, jobs: map[string]layout.SlotSet{}}
-	return a, s.scan(sh, s.logStart(sh), sh.after.Start, nil, a.add)
+	start, end := s.logStart(sh), a.cut
+	if s.hasLogToNextClaim(sh) {
+		end = sh.after.Start
+	}
+	if sh.claim.End > a.cut || start >= end {
+		return a, nil
+	}
+	return a, s.scan(sh, start, end, nil, a.add)
 }
 
 // takeArrivals takes the pending slots that a shard had received by its cut, and removes them from pending.

@@ -99,7 +99,7 @@ func (s *selection) chooseSlots(cuts []repository.Cut, fixed int) error {
 	}
 	for i, sh := range usable {
 		won[i].Intersect(&pending)
-		if err := s.takeAtCut(sh, won[i], &pending); err != nil {
+		if err := s.takeAtCut(sh, usable, won[i], &pending); err != nil {
 			return err
 		}
 	}
@@ -191,13 +191,13 @@ func (s *selection) noteTimes(shards []*shard, won []layout.SlotSet, fixed int) 
 }
 
 // takeAtCut applies rules 1 and 3 to the slots that a shard has won, and removes those it takes from pending.
-func (s *selection) takeAtCut(sh *shard, slots layout.SlotSet, pending *layout.SlotSet) error {
+func (s *selection) takeAtCut(sh *shard, shards []*shard, slots layout.SlotSet, pending *layout.SlotSet) error {
 	var confirmed layout.SlotSet
 	switch {
 	case sh.claim.End >= sh.Position.Offset:
 		confirmed = slots
 	case sh.after != nil:
-		doubtful, err := s.roundTrips(sh)
+		doubtful, err := s.roundTrips(sh, shards)
 		if err != nil {
 			return err
 		}

@@ -31,24 +31,27 @@ func (s *selection) firstDeletion(sh *shard, slots *layout.SlotSet) (int64, erro
 }
 
 // roundTrips returns the slots that may have been away at the cut, although the claims on both sides of it have them.
-// Their return would have changed the epoch, and left traces in the log after the cut. Without reading that log it
+// Their return would have changed the epoch, and the trip would have left traces in the logs. Without reading those it
 // doubts all slots, so that list offers no time that a restore refuses.
-func (s *selection) roundTrips(sh *shard) (slots layout.SlotSet, _ error) {
+func (s *selection) roundTrips(sh *shard, shards []*shard) (slots layout.SlotSet, err error) {
 	if sh.after.Epoch == sh.claim.Epoch {
 		return slots, nil
 	}
 	if s.skipsPayloads || !s.hasLogToNextClaim(sh) {
 		return sh.claim.Slots.Set(), nil
 	}
+	if slots, err = s.seenElsewhere(sh, shards); err != nil {
+		return slots, err
+	}
 	if !s.hasLogBetweenClaims(sh) { // the log may have only the end of an import
 		a, err := s.readArrivals(sh)
 		if err != nil {
 			return slots, err
 		}
-		slots = a.later
+		slots.AddAll(&a.later)
 	}
 	commands := []string{"restore", "restore-asking", "trimslots", "cluster", "replconf"}
-	err := s.scan(sh, s.logStart(sh), sh.after.Start, commands, func(e *Entry) {
+	err = s.scan(sh, s.logStart(sh), sh.after.Start, commands, func(e *Entry) {
 		if imported, ok := layout.ParseImportMark(e.Args); ok {
 			slots.AddAll(&imported)
 		}
@@ -67,6 +70,44 @@ func (s *selection) roundTrips(sh *shard) (slots layout.SlotSet, _ error) {
 	return slots, err
 }
 
+// seenElsewhere returns the slots of which other shards than sh may have had keys at their cuts. A slot that returns
+// without keys leaves no trace in the log of sh, and its departure key by key looks like a client's deletions.
+func (s *selection) seenElsewhere(sh *shard, shards []*shard) (slots layout.SlotSet, err error) {
+	unread := slices.Concat(sh.claim.Peers, sh.after.Peers)
+	for _, other := range shards {
+		if s.catalog.HasLog(other.claim.End, other.Position) || other.claim.End >= other.Position.Offset {
+			unread = slices.DeleteFunc(unread, other.hasNode)
+		}
+		if other == sh {
+			continue
+		}
+		a, err := s.readArrivals(other)
+		if err != nil {
+			return slots, err
+		}
+		slots.AddAll(&a.written)
+		slots.AddAll(&a.later)
+		if other.claim.Sequence >= sh.claim.Sequence {
+			held := other.claim.Held()
+			slots.AddAll(&held)
+		}
+	}
+	if len(unread) == 0 {
+		return slots, nil
+	}
+	// Any deleted key may have gone to a master whose log is missing.
+	err = s.scan(sh, s.logStart(sh), sh.Position.Offset, []string{"del", "unlink"}, func(e *Entry) {
+		deleted := deletedSlots(e.Args)
+		slots.AddAll(&deleted)
+	})
+	return slots, err
+}
+
+// hasNode reports whether a node has made one of the claims around the shard's cut.
+func (sh *shard) hasNode(node string) bool {
+	return sh.claim.Node == node || (sh.after != nil && sh.after.Node == node)
+}
+
 // checkSlotsStayed returns an error if wanted slots have left the shard of a part since the given offset. Their keys
 // have then reached another shard with the effects of a command at that offset.
 func (s *selection) checkSlotsStayed(p *part, offset int64) error {
@@ -83,11 +124,7 @@ func (s *selection) checkSlotsStayed(p *part, offset int64) error {
 		if err != nil {
 			return err
 		}
-		held := claim.Owned()
-		for _, imp := range claim.Imports {
-			slots := imp.Slots.Set()
-			held.AddAll(&slots)
-		}
+		held := claim.Held()
 		if claim.Start <= p.plan.Position.Offset {
 			kept.Intersect(&held)
 			held.RemoveAll(&kept)
