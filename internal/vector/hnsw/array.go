@@ -112,6 +112,7 @@ type array struct {
 	chunks    []chunk
 	nonFull   bitset // dense chunks with a free index
 	packed    bitset // chunks that are not dense
+	drained   bitset // chunks that have unused slots, and no records but retired ones
 	slots     int    // total over all chunks
 	used      int    // number of allocated indexes, including the reserved index 0
 	cursor    int    // next chunk that compact examines
@@ -119,10 +120,11 @@ type array struct {
 
 // chunk holds the allocation state of one chunk.
 type chunk struct {
-	block block
-	free  bitset // unallocated positions
-	slots int
-	used  int
+	block   block
+	free    bitset // unallocated positions
+	slots   int
+	used    int
+	retired int // how many of the used positions wait to be released
 }
 
 // len returns the number of indexes that the chunks cover.
@@ -143,6 +145,7 @@ func (a *array) alloc() uint32 {
 	ch := &a.chunks[c]
 	at := ch.free.first()
 	ch.free.remove(at)
+	a.drained.remove(c)
 	ch.used++
 	a.used++
 	if ch.used == ch.slots {
@@ -151,12 +154,32 @@ func (a *array) alloc() uint32 {
 	return chunkStart(c, a.shift) + uint32(at)
 }
 
+// retire notes that an index will be released when the running searches have ended.
+func (a *array) retire(index uint32) {
+	c, _ := locate(index, a.shift)
+	ch := &a.chunks[c]
+	ch.retired++
+	if ch.retired == ch.used && ch.used < ch.slots {
+		a.drained.add(c)
+	}
+}
+
+// releaseRetired is release for an index that was passed to retire.
+func (a *array) releaseRetired(index uint32) {
+	c, _ := locate(index, a.shift)
+	a.chunks[c].retired--
+	a.release(index)
+}
+
 // release frees an index. Its record must already be unreachable for all searches.
 func (a *array) release(index uint32) {
 	c, at := locate(index, a.shift)
 	a.chunks[c].free.add(int(at))
 	a.chunks[c].used--
 	a.used--
+	if a.chunks[c].used == a.chunks[c].retired {
+		a.drained.add(c)
+	}
 	if !a.packed.has(c) {
 		a.nonFull.add(c)
 	}
@@ -208,8 +231,21 @@ func (a *array) excess() int {
 	return max(0, a.slots-a.used-a.slots/wasteRatio-slack)
 }
 
-// compact packs one chunk if too many slots are unused, and reports whether it did.
+// reclaimable returns a number of unused slots that compact will release. A chunk without records always goes, so that
+// undoing insertions gives their memory back: at maxmemory, other keys would be evicted in its place.
+func (a *array) reclaimable() int {
+	if c := a.drained.first(); c >= 0 {
+		return max(a.excess(), a.chunks[c].slots-a.chunks[c].used)
+	}
+	return a.excess()
+}
+
+// compact packs one chunk if it has no records, or if too many slots are unused. It reports whether it did.
 func (a *array) compact() bool {
+	if c := a.drained.first(); c >= 0 && a.chunks[c].used == 0 {
+		a.pack(c)
+		return true
+	}
 	if a.excess() == 0 {
 		return false
 	}
@@ -242,6 +278,7 @@ func (a *array) pack(c int) {
 	}
 	a.replace(c, b, b.p, slots)
 	a.nonFull.remove(c)
+	a.drained.remove(c)
 	a.packed.add(c)
 }
 

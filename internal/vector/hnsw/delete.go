@@ -36,6 +36,7 @@ func (g *Graph) remove(n Node) {
 	if entry, _ := g.entry.get(); entry == n {
 		g.replaceEntryPoint(s.view, n)
 	}
+	g.store.nodes.retire(uint32(n))
 	g.retired = append(g.retired, retired{n, epoch.Add(1)})
 }
 

@@ -117,8 +117,8 @@ func (g *Graph) reclaim() {
 
 func (g *Graph) noteReclaimable() {
 	s := &g.store
-	nodes := (len(g.retired) + s.nodes.excess()) * int(s.nodes.width)
-	g.reclaimable.Store(int64(nodes + s.runs.excess()*int(s.runs.width) + s.heap.retiredBytes))
+	nodes := (len(g.retired) + s.nodes.reclaimable()) * int(s.nodes.width)
+	g.reclaimable.Store(int64(nodes + s.runs.reclaimable()*int(s.runs.width) + s.heap.retiredBytes))
 }
 
 // release frees the memory of a closed graph, unless a search or a snapshot still uses it.

@@ -138,3 +138,37 @@ func TestSearchWhileChunksMove(t *testing.T) {
 	g.Link(size)
 	g.check(t)
 }
+
+// A failed slot migration deletes the vectors that it has added, and relies on getting their memory back.
+func TestUndoneInsertionsReleaseTheirMemory(t *testing.T) {
+	const dim = 16
+	g, r := New(Options{Dim: dim, EFConstruction: 16}), rand.New(rand.NewPCG(campaign.Seed(t), 0))
+	defer g.Close()
+	add := func(count int) (nodes []Node) {
+		for range count {
+			nodes = append(nodes, g.Add(Float32Bytes(randomVector(r, dim))))
+			g.Link(1)
+		}
+		return nodes
+	}
+	add(1020)
+	before := g.Bytes()
+	for _, n := range add(1500) {
+		g.Delete(n)
+	}
+	g.Trim()
+	g.check(t)
+	if after := g.Bytes(); after > before*101/100 {
+		t.Errorf("memory went from %d to %d bytes", before, after)
+	}
+
+	nodes := add(10)
+	s := g.enter()
+	defer s.leave()
+	for _, n := range nodes {
+		g.Delete(n)
+	}
+	if after := g.Bytes() - g.Reclaimable(); after > before*110/100 {
+		t.Errorf("during a search, memory went from %d to %d bytes", before, after)
+	}
+}

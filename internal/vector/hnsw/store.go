@@ -243,7 +243,7 @@ func (s *store) allocRuns(levels int) (first uint32) {
 // freeNode frees the slot and the runs of a node that no reader can reach.
 func (s *store) freeNode(n Node) {
 	s.releaseRuns(n)
-	s.nodes.release(uint32(n))
+	s.nodes.releaseRetired(uint32(n))
 }
 
 func (s *store) releaseRuns(n Node) {
