@@ -360,6 +360,7 @@ type Config struct {
 	ReplBacklogTtl             int             // seconds the backlog is kept without replicas; 0 for no limit
 	ReplRollbackProtection     bool            // a server with less data does not overwrite one with more
 	ReplRollbackTimeout        int             // seconds for which a restarted server waits for one with better data
+	ReplRollbackReplicas       int             // the number of replicas that a master without data waits for
 	ReplKeptCopies             int             // copies of data that a full synchronization has discarded
 	MinReplicasToWrite         int             // replicas within MinReplicasMaxLag required to accept writes
 	MinReplicasMaxLag          int             // maximum lag in seconds for a replica to be counted; 0 for no limit

@@ -13,12 +13,15 @@ import (
 //	  └───── had none ───────────│─────────────────────────────────────────────^ │          ^
 //	                             └── a replica is ahead and can take over ───────┴─> Yielding ── Timeout
 //
+// A master that has started without its data and has Required replicas leaves neither Checking nor Yielding by a timer.
+//
 // The zero value is Settled, which is also the state of a master that was promoted.
 type Guard struct {
 	Restart
 	state    GuardState
 	deadline time.Duration   // when the current state ends at the latest
 	called   map[string]bool // the replicas that have called while Checking
+	insists  bool            // only the replicas or a command can end a wait
 	lostData bool
 	lostAt   time.Duration // when a replica first showed that
 	best     Claim         // the newest data among the replicas that can take over
@@ -37,6 +40,7 @@ type Restart struct {
 	Replicas int
 	ServedID string
 	Timeout  time.Duration // repl-rollback-timeout
+	Required int           // repl-rollback-replicas
 }
 
 // GuardState is the state of a Guard.
@@ -74,7 +78,11 @@ const (
 // NewGuard returns the Guard of a master that has just started.
 func NewGuard(r Restart) Guard {
 	g := Guard{Restart: r, state: Watching, deadline: r.Timeout, called: map[string]bool{}}
-	if r.Replicas > 0 {
+	// Files without keys count as data if they are from the history that the replicas followed.
+	if _, hasHistory := r.Loaded.end(r.ServedID); r.Required > 0 && r.Empty && !hasHistory {
+		g.insists, g.Replicas = true, r.Required
+	}
+	if g.Replicas > 0 {
 		g.check(0)
 	}
 	return g
@@ -89,6 +97,9 @@ func (g *Guard) State() GuardState { return g.state }
 
 // Holds reports whether the master must keep its data from clients and replicas.
 func (g *Guard) Holds() bool { return g.state == Checking || g.state == Yielding }
+
+// Insists reports whether the master waits without a time limit while it holds its data.
+func (g *Guard) Insists() bool { return g.insists }
 
 // LostData reports whether a replica has shown that the master has lost writes.
 func (g *Guard) LostData() bool { return g.lostData }
@@ -169,10 +180,11 @@ func (g *Guard) isAhead(c Claim) bool {
 
 // Tick lets time pass. followed is true if a replica is synchronized with the master.
 func (g *Guard) Tick(now time.Duration, followed bool) {
-	expired := now >= g.deadline
+	expired := now >= g.deadline && !g.insists
 	switch {
 	case g.state == Checking && !g.lostData && (expired || len(g.called) >= g.Replicas):
 		g.state, g.deadline = Watching, g.Timeout
+		g.insists = false
 	case expired:
 		g.Settle()
 	case g.state == Watching && followed && now >= CheckTime:

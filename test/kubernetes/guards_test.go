@@ -26,6 +26,7 @@ func TestGuards(t *testing.T) {
 		r.wantFailure("upgrade", "fullnameOverride=other", "cannot be renamed")
 		r.wantFailure("upgrade", "persistence.size=9Gi", "cannot change persistence")
 		r.wantFailure("upgrade", "auth.existingSecretPasswordKey=other", "has no password")
+		r.wantFailure("upgrade", "config.maxmemory=100kb,config.maxmemory-policy=allkeys-lru", "pre-upgrade")
 		if r.mode == "durable" {
 			r.wantFailure("upgrade", "auth.existingNodeSecret=own", "must have the same password")
 			r.repairFirstPod()

@@ -176,8 +176,8 @@ func TestLostWrites(t *testing.T) {
 		r.crash(master, func() {})
 		r.survive(&d, "crash with an old snapshot", func() {})
 
-		// The short grace period leaves little time for a failover. An empty master may accept writes until a replica
-		// calls it, so there is no writer.
+		// The short grace period leaves little time for a failover. The writer starts afterwards, because without an
+		// append-only file, pods that are killed together lose their latest writes.
 		for _, pod := range r.servers() {
 			r.save(pod)
 		}
@@ -189,8 +189,7 @@ func TestLostWrites(t *testing.T) {
 			r.kubectl("delete", "pods", "--all", "--wait=false", "--grace-period=3")
 		})
 		r.awaitEnded(old)
-		r.awaitCopies()
-		r.check(&d, "all pods at once, and an empty disk")
+		r.survive(&d, "all pods at once, and an empty disk", func() {})
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/deploytest"
@@ -91,6 +92,47 @@ func TestServiceResumesIfNobodyTakesOver(t *testing.T) {
 	awaitInfo(t, shard[0], "repl_rollback_state", "settled")
 	write(t, shard[0], "k", 1)
 	wantCopies(t, shard[1], 1)
+}
+
+func TestMasterWithoutDiskWaitsForRequiredReplicas(t *testing.T) {
+	t.Parallel()
+	shard := deploytest.StartShard(t, 1, "repl-rollback-timeout 1", "repl-rollback-replicas 1")
+	master, replica := shard[0], shard[1]
+	crash(t, master)
+	wantReply(t, replica, "SAVE", "OK")
+	replica.Kill(t)
+	remove(t, master, "dump.rdb*")
+	for range 2 { // the second start finds the files of the first
+		master.Start(t, "--appendonly", "yes")
+		time.Sleep(2 * time.Second) // beyond the timeout
+		wantInfo(t, master, "repl_rollback_state", "checking")
+		master.Kill(t)
+	}
+	master.Start(t)
+	replica.Start(t)
+	imitateSentinel(t, replica)
+	wantReply(t, master, "SET k v", "MASTERDOWN")
+	time.Sleep(2 * time.Second)
+	wantInfo(t, master, "repl_rollback_state", "yielding")
+	wantReply(t, replica, "EXISTS new", "1")
+	wantReply(t, master, "REPLICAOF NO ONE", "OK")
+	write(t, master, "k", 1)
+	wantCopies(t, replica, 1)
+}
+
+// A dataset that clients have emptied is not lost, so a replica that is down must not stop the service.
+func TestEmptiedMasterRequiresNoReplicas(t *testing.T) {
+	t.Parallel()
+	shard := deploytest.StartShard(t, 1, "repl-rollback-timeout 1", "repl-rollback-replicas 1")
+	master, replica := shard[0], shard[1]
+	write(t, master, "k", 1)
+	awaitRecord(t, master, "replicas 1")
+	wantReply(t, master, "DEL k", "1")
+	wantReply(t, master, "SAVE", "OK")
+	master.Kill(t)
+	replica.Kill(t)
+	master.Start(t)
+	wantReply(t, master, "SET k v", "OK")
 }
 
 func TestDeliberateRestore(t *testing.T) {

@@ -26,6 +26,7 @@ func (m *Master) GuardAgainstRollback() {
 	r.ServedID = m.served.saved.id
 	r.Monitored = m.served.saved.monitored
 	r.Timeout = time.Duration(m.cfg.ReplRollbackTimeout) * time.Second
+	r.Required = m.cfg.ReplRollbackReplicas
 	m.changeGuard(func() { m.guard = replication.NewGuard(r) })
 }
 
@@ -51,6 +52,10 @@ func (m *Master) changeGuard(change func()) {
 	m.engine.ApplyExpiryMode()
 	m.engine.ResumePostponed()
 	switch {
+	case m.guard.Holds() && m.guard.Insists():
+		m.log.Warningf("This master has no data, and is %v. It serves no keys until a replica has taken over, or %d "+
+			"have shown that they have none either. To serve anyway, send it REPLICAOF NO ONE.",
+			state, m.guard.Required)
 	case state == replication.Checking:
 		m.log.Noticef("Commands wait for up to %v, because replicas may have newer data.",
 			min(replication.CheckTime, m.guard.Timeout))

@@ -26,7 +26,7 @@ type clusterNode struct {
 // electionTime is how long a replica that has agreed to take over is left alone.
 const electionTime = 5 * time.Second
 
-func (c *clusterNode) prepare(args []string, _ time.Duration) ([]string, error) {
+func (c *clusterNode) prepare(args []string) ([]string, error) {
 	if c.shardSize < 1 || len(c.servers)%c.shardSize != 0 {
 		return nil, fmt.Errorf("%d servers do not form shards of %d", len(c.servers), c.shardSize)
 	}

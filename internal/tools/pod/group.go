@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 )
 
 // groupNode is the keeper of a node of a Raft group. It only has a new node added. The server does everything else,
@@ -16,7 +15,7 @@ type groupNode struct {
 }
 
 // prepare lets a pod start empty that was removed, and is wanted again.
-func (g *groupNode) prepare(args []string, _ time.Duration) ([]string, error) {
+func (g *groupNode) prepare(args []string) ([]string, error) {
 	if g.hasShards && g.self == g.servers[0] { // the chart puts these pods on different machines
 		args = append(slices.Clip(args), "--raft-prefer-leader", "yes")
 	}

@@ -5,17 +5,17 @@ import (
 	"fmt"
 	"net"
 	"slices"
+	"strconv"
 	"time"
 )
 
 // replicated keeps a server that Sentinels monitor.
 type replicated struct {
 	*pod
-	peerMissedAt time.Duration // the value of waited at which mayStartEmpty last found a server down or loading
-	recognized   bool          // the Sentinels have seen the server since it started
+	recognized bool // the Sentinels have seen the server since it started
 }
 
-func (r *replicated) prepare(args []string, waited time.Duration) ([]string, error) {
+func (r *replicated) prepare(args []string) ([]string, error) {
 	master, err := r.agreedMaster(r.askSentinels())
 	if err != nil {
 		return nil, err
@@ -25,10 +25,11 @@ func (r *replicated) prepare(args []string, waited time.Duration) ([]string, err
 		host, port := split(master)
 		return append(args, "--replicaof", host, port), nil
 	}
+	args = append(args, "--repl-rollback-replicas", strconv.Itoa(len(r.servers)-1))
 	if r.hasDataFiles() {
 		return args, nil
 	}
-	return args, r.mayStartEmpty(askAll(r.others(r.servers), r.replicationInfo), waited)
+	return args, mayStartEmpty(askAll(r.others(r.servers), r.replicationInfo))
 }
 
 func (p *pod) replicationInfo(addr string) (fields, error) {
@@ -36,18 +37,11 @@ func (p *pod) replicationInfo(addr string) (fields, error) {
 }
 
 // mayStartEmpty returns nil if a master with an empty volume can start. peers has the INFO of the other servers, and
-// nil for those that do not answer.
-//
-// Such a server cannot know that it had replicas, so it would serve an empty dataset until one calls. As long as it
-// does not start, it looks dead, and the Sentinels promote a replica. If they do not, because the replicas have
-// restarted too, it must start: only the comparison with their master shows them that they have the best data.
-func (r *replicated) mayStartEmpty(peers []fields, waited time.Duration) error {
+// nil for those that do not answer. The master will yield to the best replica that calls it, so all must be able to.
+// As long as it does not start, it looks dead, and the Sentinels can promote a replica.
+func mayStartEmpty(peers []fields) error {
 	if slices.ContainsFunc(peers, func(peer fields) bool { return peer == nil || peer["loading"] == "1" }) {
-		r.peerMissedAt = waited
 		return errors.New("this master has no data, and a server that may have it is not up")
-	}
-	if slices.ContainsFunc(peers, mayHaveData) && waited-r.peerMissedAt < patience {
-		return errors.New("this master has no data; waiting for the Sentinels to promote a replica")
 	}
 	return nil
 }

@@ -5,7 +5,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"vermilion/internal/replication"
 )
@@ -13,27 +12,13 @@ import (
 func TestMayStartEmpty(t *testing.T) {
 	blank := fields{"role": "slave", "replica_promotion_obstacle": "no-data"}
 	loading := fields{"role": "slave", "replica_promotion_obstacle": "no-data", "loading": "1"}
-	restarted := fields{"role": "slave", "replica_promotion_obstacle": "unconfirmed", "slave_priority": "0"}
 	survivor := fields{"role": "slave", "replica_promotion_obstacle": "none"}
-	type attempt struct {
-		peer   fields
-		waited time.Duration
-		want   bool
-	}
-	for name, attempts := range map[string][]attempt{
-		"installation":     {{nil, 0, false}, {blank, time.Second, true}},
-		"a peer has data":  {{survivor, 0, false}},
-		"already replaced": {{fields{"role": "master"}, 0, false}},
-		"a peer is late": {
-			{nil, time.Minute, false}, {loading, time.Hour, false},
-			{restarted, time.Hour + time.Second, false}, {restarted, time.Hour + patience, true},
-		},
-	} {
-		var r replicated
-		for _, a := range attempts {
-			if err := r.mayStartEmpty([]fields{blank, a.peer}, a.waited); (err == nil) != a.want {
-				t.Errorf("%s, after %v: got %v", name, a.waited, err)
-			}
+	for _, c := range []struct {
+		peer fields
+		want bool
+	}{{nil, false}, {loading, false}, {blank, true}, {survivor, true}} {
+		if err := mayStartEmpty([]fields{blank, c.peer}); (err == nil) != c.want {
+			t.Errorf("%v: got %v", c.peer, err)
 		}
 	}
 }
@@ -103,7 +88,7 @@ sentinel known-replica m stale 1
 sentinel known-sentinel m stale 2 0123
 `})
 	s := &sentinel{pod: &pod{dir: dir, self: "s:2", sentinels: []string{"s:2"}, servers: []string{"a:1", "b:1"}, masterName: "m"}}
-	args, err := s.prepare([]string{filepath.Join(dir, "settings")}, 0)
+	args, err := s.prepare([]string{filepath.Join(dir, "settings")})
 	if err != nil {
 		t.Fatal(err)
 	}

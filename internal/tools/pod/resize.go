@@ -29,13 +29,22 @@ func shrink(p *pod, _ []string) error {
 	}
 	r := &resizer{pod: p}
 	return p.insist("preparing the removal of pods, without which data could be lost", func() error {
-		err := r.release()
+		err := r.checkLowerLimit()
+		if err == nil && r.mode != "standalone" {
+			err = r.release()
+		}
 		if _, isFinal := errors.AsType[refusal](err); err != nil && !isFinal && !r.mayRun(r.isSurplus) {
 			p.log.Info("going ahead, because no running pod will be removed", "problem", err)
 			return nil
 		}
 		return err
 	})
+}
+
+// checkLowerLimit refuses a revision with whose maxmemory a running server would have to evict keys.
+func (r *resizer) checkLowerLimit() error {
+	infos := askAll(r.servers, func(addr string) (fields, error) { return r.client.info(addr, "memory") })
+	return r.checkCapacity(infos, 0)
 }
 
 // shards returns the addresses of the servers of each shard.
@@ -231,12 +240,13 @@ func (r *resizer) checkRemainingShards(nodes, surplus []*remote.Node) error {
 // the maxmemory of this revision. A shard that gets more than it can hold makes the migration fail; see rebalance.
 func (r *resizer) checkCapacity(shards []fields, moving int) error {
 	for _, info := range shards {
-		needed, limit := number(info["used_memory"])+moving/len(shards), number(info["maxmemory"])
+		needed := number(info["used_memory"]) - number(info["mem_not_counted_for_evict"]) + moving/len(shards)
+		limit := number(info["maxmemory"])
 		switch {
 		case r.mayEvict:
-		case r.maxmemory != 0 && needed > r.maxmemory && r.maxmemory != limit:
-			return refusal(fmt.Sprintf("a remaining shard needs %d MB, but this revision has a maxmemory of %d MB; "+
-				"upgrade to one with more", needed>>20, r.maxmemory>>20))
+		case r.maxmemory != 0 && needed > r.maxmemory && (limit == 0 || r.maxmemory < limit):
+			return refusal(fmt.Sprintf("a server needs %d MB, but this revision has a maxmemory of %d MB; "+
+				"choose one with more, or evict keys first with CONFIG SET maxmemory", needed>>20, r.maxmemory>>20))
 		case limit != 0 && needed > limit && moving != 0:
 			return refusal(fmt.Sprintf("a remaining shard needs %d MB, but its maxmemory is %d MB; raise that in an "+
 				"upgrade of its own, or in the mode cluster set jobs.allowEviction", needed>>20, limit>>20))

@@ -50,7 +50,7 @@ func parseSentinelState(file string) (s sentinelState) {
 	return s
 }
 
-func (s *sentinel) prepare(args []string, _ time.Duration) ([]string, error) {
+func (s *sentinel) prepare(args []string) ([]string, error) {
 	settings, err := readExpanded(args[0])
 	if err != nil {
 		return nil, err

@@ -249,7 +249,7 @@ func TestRemovedNodeJoinsAgain(t *testing.T) {
 	if err := g.tend(); err == nil {
 		t.Error("the node is ready")
 	}
-	if _, err := g.prepare(nil, 0); err != nil || g.hasMark(syncedMark) || !g.hasMark("raft.removed-1/log") {
+	if _, err := g.prepare(nil); err != nil || g.hasMark(syncedMark) || !g.hasMark("raft.removed-1/log") {
 		t.Errorf("the volume is not prepared: %v", err)
 	}
 }

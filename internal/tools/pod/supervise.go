@@ -29,21 +29,21 @@ const (
 // A keeper looks after one kind of server. Its methods are called from one goroutine.
 type keeper interface {
 	// prepare returns the server's arguments, or the reason why it cannot start yet. It is called again until it
-	// succeeds; waited is the time since the first call.
-	prepare(args []string, waited time.Duration) ([]string, error)
+	// succeeds.
+	prepare(args []string) ([]string, error)
 	// tend returns nil if the pod is ready, and otherwise the reason why not.
 	tend() error
 	// leave returns nil if the server can stop, and otherwise what it is waiting for. It is called again until it
-	// succeeds or patience runs out.
+	// succeeds or patience runs out; waited is the time since the first call.
 	leave(waited time.Duration) error
 }
 
 // passive is the keeper that does nothing. Others embed it for the steps that they do not need.
 type passive struct{}
 
-func (passive) prepare(args []string, _ time.Duration) ([]string, error) { return args, nil }
-func (passive) tend() error                                              { return nil }
-func (passive) leave(time.Duration) error                                { return nil }
+func (passive) prepare(args []string) ([]string, error) { return args, nil }
+func (passive) tend() error                             { return nil }
+func (passive) leave(time.Duration) error               { return nil }
 
 // supervise runs the server until it exits.
 func (p *pod) supervise(k keeper, args []string) error {
@@ -63,9 +63,9 @@ func (p *pod) supervise(k keeper, args []string) error {
 	go (&http.Server{Handler: status, ReadHeaderTimeout: callTimeout}).Serve(ln)
 
 	var serverArgs []string
-	prepared := status.retry(stopping, func(waited time.Duration) (err error) {
+	prepared := status.retry(stopping, func(time.Duration) (err error) {
 		if err = p.prepareVolume(); err == nil {
-			serverArgs, err = k.prepare(args, waited)
+			serverArgs, err = k.prepare(args)
 		}
 		return err
 	})

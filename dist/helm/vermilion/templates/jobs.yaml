@@ -1,10 +1,8 @@
 {{- /* Every revision has these jobs, because a rollback runs the hooks of the revision to which it returns. */}}
-{{- if ne .Values.mode "standalone" }}
 {{- $maxmemory := include "vermilion.configBytes" (list . "maxmemory" (include "vermilion.maxmemory" .)) }}
 {{- $shrink := list "redis-pod" "shrink" (print "--maxmemory=" $maxmemory) }}
 {{- $shrink = concat $shrink (include "vermilion.revisionOptions" . | fromJsonArray) | toJson }}
 {{ include "vermilion.hook" (list . "shrink" "pre-upgrade,pre-rollback" $shrink) }}
-{{- end }}
 {{- if eq .Values.mode "durable" }}
 {{- /* With OnDelete, the job would wait for a pod with the new files, which nothing creates. */}}
 {{- $apply := include "vermilion.applyCommand" (list . (ne .Values.updateStrategy.type "OnDelete")) }}
