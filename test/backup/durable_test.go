@@ -314,10 +314,7 @@ func TestRecoveredShard(t *testing.T) {
 	for _, n := range g.Others(survivor) {
 		n.Wipe(t)
 	}
-	oracle.Eventually(t, "the recovery", func() bool {
-		reply, err := survivor.Do("RAFT", "RECOVER", g.Name()) // refused until the others are known to be down
-		return err == nil && !reply.IsError()
-	})
+	g.Recover(t, survivor)
 	_, err := g.Launch()
 	check(t, err)
 	d.AwaitSettled(t)

@@ -230,8 +230,7 @@ func recoverFrom(t *testing.T, g *grouptest.Group, survivor *grouptest.Node) {
 		n.Wipe(t)
 	}
 	survivor.Start(t)
-	awaitReply(t, survivor, "To go ahead", "RAFT", "RECOVER")
-	wantReply(t, survivor, "OK", "RAFT", "RECOVER", g.Name())
+	g.Recover(t, survivor)
 	for _, n := range g.Others(survivor) {
 		n.Start(t)
 	}

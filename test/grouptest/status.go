@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -105,6 +106,21 @@ func (g *Group) AwaitHealthy(t testing.TB) *Node {
 	leader, err := g.awaitHealthy()
 	check(t, err)
 	return leader
+}
+
+// Recover waits until a node knows that the other voters are down, sends it RAFT RECOVER, and waits until it leads. The
+// command itself waits only for a few seconds, which a snapshot on a busy machine can exceed.
+func (g *Group) Recover(t testing.TB, survivor *Node) {
+	t.Helper()
+	oracle.Eventually(t, "RAFT RECOVER offers to go ahead", func() bool {
+		reply, _ := survivor.Do("RAFT", "RECOVER")
+		return strings.Contains(string(reply.Text), "To go ahead")
+	})
+	reply, err := survivor.Do("RAFT", "RECOVER", g.Name())
+	if err != nil || (reply.IsError() && !strings.Contains(string(reply.Text), "but still may")) {
+		t.Fatalf("RAFT RECOVER on %s: %s, %v", survivor, reply, err)
+	}
+	g.AwaitLeader(t)
 }
 
 // AwaitSameDigest waits until the group is healthy and DEBUG DIGEST is the same on all nodes, and returns that digest.
