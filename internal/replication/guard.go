@@ -14,13 +14,14 @@ import (
 //	                             └── a replica is ahead and can take over ───────┴─> Yielding ── Timeout
 //
 // A master that has started without its data and has Required replicas leaves neither Checking nor Yielding by a timer.
+// It goes on to Watching once all of them have called, and none is ahead any longer.
 //
 // The zero value is Settled, which is also the state of a master that was promoted.
 type Guard struct {
 	Restart
 	state    GuardState
 	deadline time.Duration   // when the current state ends at the latest
-	called   map[string]bool // the replicas that have called while Checking
+	called   map[string]bool // the replicas that have called, and whether each was ahead at its last call
 	insists  bool            // only the replicas or a command can end a wait
 	lostData bool
 	lostAt   time.Duration // when a replica first showed that
@@ -114,8 +115,8 @@ func (g *Guard) Call(now time.Duration, replica string, c Claim, currentID strin
 	// A replica that has synchronized since the restart has more than the master loaded, but got it from the master.
 	_, synchronized := c.end(currentID)
 	ahead := replica != "" && !synchronized && g.isAhead(c)
-	if g.state == Checking && replica != "" && len(g.called) < g.Replicas {
-		g.called[replica] = true
+	if replica != "" && (g.state == Checking || g.insists) {
+		g.noteCall(replica, ahead)
 	}
 	if ahead && !g.lostData {
 		g.lostData, g.lostAt = true, now
@@ -136,6 +137,24 @@ func (g *Guard) Call(now time.Duration, replica string, c Claim, currentID strin
 	return RefusalChecking
 }
 
+// noteCall records the call of a replica, and ends an unlimited wait if no replica has data.
+func (g *Guard) noteCall(replica string, ahead bool) {
+	const maxCallers = 4096
+	if _, known := g.called[replica]; known || len(g.called) < maxCallers {
+		g.called[replica] = ahead
+	}
+	if !g.insists || ahead || len(g.called) < g.Required {
+		return
+	}
+	for _, isAhead := range g.called {
+		if isAhead {
+			return
+		}
+	}
+	g.state, g.deadline = Watching, g.Timeout
+	g.insists, g.lostData = false, false
+}
+
 // rank returns the reply to a replica that is ahead of the master. Only the best one may take over, because Sentinel
 // prefers a priority to an offset.
 func (g *Guard) rank(now time.Duration, c Claim) (refusal string) {
@@ -145,7 +164,7 @@ func (g *Guard) rank(now time.Duration, c Claim) (refusal string) {
 	if c.CanTakeOver {
 		g.best, g.bestAt = c, now
 	}
-	if now-g.lostAt < callTime {
+	if now-g.lostAt < callTime || (g.insists && len(g.called) < g.Required) {
 		return RefusalChecking
 	}
 	return RefusalAhead
@@ -184,7 +203,6 @@ func (g *Guard) Tick(now time.Duration, followed bool) {
 	switch {
 	case g.state == Checking && !g.lostData && (expired || len(g.called) >= g.Replicas):
 		g.state, g.deadline = Watching, g.Timeout
-		g.insists = false
 	case expired:
 		g.Settle()
 	case g.state == Watching && followed && now >= CheckTime:

@@ -178,3 +178,23 @@ func TestLateReplicaGetsTimeToFindItsSentinels(t *testing.T) {
 		t.Errorf("the master is %v", g.State())
 	}
 }
+
+func TestRequiredReplicas(t *testing.T) {
+	g := NewGuard(Restart{Empty: true, Required: 2, Timeout: time.Minute})
+	for i, c := range []struct {
+		replica string
+		claim   Claim
+		want    string
+	}{
+		{"a", claimAhead, RefusalChecking},
+		{"a", claimAhead, RefusalChecking}, // the other one may have more
+		{"b", claimBest, RefusalAhead},
+		{"b", Claim{}, RefusalBehind}, // it has restarted without persistence
+		{"a", claimAhead, RefusalAhead},
+		{"a", Claim{}, ""},
+	} {
+		if got := g.Call(time.Duration(i)*time.Hour, c.replica, c.claim, currentID); got != c.want {
+			t.Errorf("call %d: got %q, want %q", i, got, c.want)
+		}
+	}
+}
