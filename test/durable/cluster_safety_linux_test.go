@@ -156,3 +156,24 @@ func TestWipedShardWithoutParameter(t *testing.T) {
 	wiped.Transfer(t, wiped.Others(wiped.AwaitHealthy(t))[0])
 	wiped.Must(t, "SET", key, "v")
 }
+
+// Two shards move at once, and reach the third before either counts the other as down.
+func TestMovedShardsFindEachOther(t *testing.T) {
+	t.Parallel()
+	c := grouptest.NewCluster(steady)
+	groups := []*grouptest.Group{c.NewGroup(t), c.NewGroup(t), c.NewGroup(t)}
+	for _, g := range groups {
+		g.Nodes = g.Nodes[:1]
+	}
+	c.Assemble(t, groups...)
+	moved := []*grouptest.Node{groups[1].Nodes[0], groups[2].Nodes[0]}
+	for _, n := range moved {
+		n.Kill(t)
+		n.ChangePort(t)
+	}
+	for _, n := range moved {
+		n.Start(t)
+	}
+	awaitReply(t, moved[0], moved[1].Addr, "CLUSTER", "NODES")
+	awaitReply(t, moved[1], moved[0].Addr, "CLUSTER", "NODES")
+}

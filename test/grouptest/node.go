@@ -81,6 +81,15 @@ func freePort() (string, error) {
 	return strconv.Itoa(port), err
 }
 
+// ChangePort gives a node that is not running, and has no relay, a new address.
+func (n *Node) ChangePort(t testing.TB) {
+	t.Helper()
+	port, err := freePort()
+	check(t, err)
+	n.Port, n.Addr = port, "127.0.0.1:"+port
+	n.Entry = n.Addr
+}
+
 // String returns the node's address.
 func (n *Node) String() string { return n.Addr }
 

@@ -199,7 +199,12 @@ func (c *contact) converse(answered func(), ask func(poll) (answer, error)) erro
 		ticket = c.leader.BeginPoll(c.id)
 		return nil
 	})
+	searched := time.Now()
 	for full := true; err == nil && !c.hasLeftForGood(); {
+		// A shard that is down may have moved, and only a full answer says where the polled one reaches it.
+		if time.Since(searched) > downTimeouts*c.timeout && c.state.Load().hasDownShard() {
+			full, searched = true, time.Now()
+		}
 		var a answer
 		own := c.report.Load()
 		a, err = ask(poll{Full: full, Wait: c.timeout, UsersSum: own.Users.Sum, From: own.Group.leaderAddress()})
@@ -227,6 +232,15 @@ func (c *contact) converse(answered func(), ask func(poll) (answer, error)) erro
 		}
 	}
 	return err
+}
+
+func (st *state) hasDownShard() bool {
+	for id, g := range st.Groups {
+		if g.Down && st.Table.Polls(id) {
+			return true
+		}
+	}
+	return false
 }
 
 // maxClockWait is the longest time for which the target of a migration waits until its clock has reached the source's.
