@@ -149,8 +149,10 @@ func TestGroupGrows(t *testing.T) {
 	t.Parallel()
 	const fullSize = 5_000_000
 	keys, timeout := 20_000, 500*time.Millisecond
+	step := half / 4
 	if campaign.Size(t, fullSize) >= fullSize {
 		keys, timeout = fullSize, grouptest.SteadyTimeout
+		step = half / 16 // a single move must end well within the time for which Move waits
 	}
 	d, first, second := startPlain(t, keys, timeout)
 	p := d.follow(first)
@@ -169,7 +171,6 @@ func TestGroupGrows(t *testing.T) {
 	d.Found(t, first)
 	d.Join(t, second)
 	moveBegan := time.Now()
-	const step = half / 4
 	for slot := half; slot < crc.Slots; slot += step {
 		d.Move(t, second, slot, slot+step-1)
 	}

@@ -167,3 +167,20 @@ func TestSlotReturnsEmpty(t *testing.T) {
 		})
 	}
 }
+
+// A slot is emptied by mistake and then moves. Its new owner claims it at an offset that it had before the mistake.
+func TestPositionsBeforeASlotIsEmptiedAndMoves(t *testing.T) {
+	t.Parallel()
+	s, v := newClusterScript(t, 2), newViewer(t, oracle.Ours(t))
+	s.log("a", 5, "MSET "+earlyKey+" 7 "+lateKey+" 7")
+	s.log("b", 5, "PING")
+	var flags []string
+	for _, shard := range []string{"a", "b"} {
+		flags = append(flags, "--before", position{idOf(shard), s.tips[shard].Offset}.String())
+	}
+	s.claim("b", 4, 1, crc.Slots-1)
+	s.log("b", 40, "PING")
+	s.logUntilClaim("a", 40, "DEL "+lateKey, 0, 0)
+	s.into(v, flags...)
+	v.wantCounters(t, counters{earlyKey: 7, lateKey: 7})
+}

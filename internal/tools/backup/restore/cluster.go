@@ -91,6 +91,9 @@ func (s *selection) chooseSlots(cuts []repository.Cut, fixed int) error {
 	if err != nil {
 		return err
 	}
+	if err := s.honorPositions(usable, won); err != nil {
+		return err
+	}
 	s.noteTimes(usable, won, fixed)
 	for _, sh := range usable {
 		if err := s.takeArrivals(sh, usable, &pending); err != nil {
@@ -154,6 +157,42 @@ func (s *selection) owners(shards []*shard, wanted layout.SlotSet) ([]layout.Slo
 		return nil, s.catalog.Ambiguous(rivals)
 	}
 	return won, nil
+}
+
+// honorPositions gives slots back to a shard whose position the user has named, if that precedes a deletion in them.
+// The state at their next owner has the effect of that deletion, which may be the very command to undo.
+func (s *selection) honorPositions(shards []*shard, won []layout.SlotSet) error {
+	for i, sh := range shards {
+		var lost layout.SlotSet
+		for j := range i {
+			lost.AddAll(&won[j])
+		}
+		claimed := sh.claim.Slots.Set()
+		lost.Intersect(&claimed)
+		if !sh.isChosen || len(s.Before) == 0 || lost.Len() == 0 {
+			continue
+		}
+		if !s.hasLogToNextClaim(sh) {
+			s.warn("%s are taken from their next owner, and may have the later writes of shard %s", describe(lost),
+				sh.Shard)
+			continue
+		}
+		var deleted layout.SlotSet
+		err := s.scan(sh, s.logStart(sh), sh.after.Start, []string{"del", "unlink"}, func(e *Entry) {
+			if slots := deletedSlots(e.Args); e.Position.Offset >= sh.Position.Offset {
+				deleted.AddAll(&slots)
+			}
+		})
+		if err != nil {
+			return err
+		}
+		lost.Intersect(&deleted)
+		for j := range i {
+			won[j].RemoveAll(&lost)
+		}
+		won[i].AddAll(&lost)
+	}
+	return nil
 }
 
 // yields reports whether there is evidence that sh has handed its share of the slots over to winner. Without any, it
