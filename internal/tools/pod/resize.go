@@ -28,11 +28,11 @@ func shrink(p *pod, _ []string) error {
 		return cmdline.Usage(errors.New("shrink needs --servers and --shard-size"))
 	}
 	r := &resizer{pod: p}
+	if err := r.checkLowerLimit(); err != nil || r.mode == "standalone" {
+		return err
+	}
 	return p.insist("preparing the removal of pods, without which data could be lost", func() error {
-		err := r.checkLowerLimit()
-		if err == nil && r.mode != "standalone" {
-			err = r.release()
-		}
+		err := r.release()
 		if _, isFinal := errors.AsType[refusal](err); err != nil && !isFinal && !r.mayRun(r.isSurplus) {
 			p.log.Info("going ahead, because no running pod will be removed", "problem", err)
 			return nil
@@ -41,9 +41,16 @@ func shrink(p *pod, _ []string) error {
 	})
 }
 
-// checkLowerLimit refuses a revision with whose maxmemory a running server would have to evict keys.
+// checkLowerLimit refuses a revision with whose maxmemory a running server would have to evict keys. A server
+// that does not answer is no obstacle, because the revision may be what repairs it.
 func (r *resizer) checkLowerLimit() error {
-	infos := askAll(r.servers, func(addr string) (fields, error) { return r.client.info(addr, "memory") })
+	infos := askAll(r.servers, func(addr string) (fields, error) {
+		info, err := r.client.info(addr, "memory")
+		if err != nil {
+			r.log.Warn("cannot compare the server's data with the new maxmemory", "server", addr, "error", err)
+		}
+		return info, err
+	})
 	return r.checkCapacity(infos, 0)
 }
 
