@@ -100,7 +100,7 @@ func (p *protocol) awaitReplicas(
 		numFailed = 0
 		p.replicas.Each(func(r *master.Replica) {
 			switch offset := r.Acked.Load(); {
-			case offset < 0: // the replica is not online
+			case offset < 0: // the replica has not loaded its snapshot
 			case offset >= to.Stream:
 				numAcked++
 			case p.hasFailed(r.Node):

@@ -175,7 +175,7 @@ type Replica struct {
 	closedAt int64
 	next     func() // acquires the gate and calls sendNext
 
-	Acked         atomic.Int64 // acknowledged replication offset; -1 until the replica acknowledges or comes online
+	Acked         atomic.Int64 // acknowledged replication offset; -1 until the first ACK or a partial resync
 	synced        atomic.Int64 // offset up to which the replica has fsynced its append-only file
 	confirmOffset atomic.Int64 // offset that the replica must acknowledge after a process stall, or 0; see afterStall
 	ackedAt       atomic.Int64 // Unix time in seconds of the last acknowledgment or of coming online; 0 if not online

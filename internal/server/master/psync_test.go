@@ -200,3 +200,14 @@ func TestDisklessSync(t *testing.T) {
 		}
 	}
 }
+
+// The writes before the first replica have the offset 0. A replica that was only sent its snapshot does not have them.
+func TestWaitNeedsAnAcknowledgmentAfterAFullSync(t *testing.T) {
+	ts := servertest.Start(t, 2)
+	c := ts.Dial()
+	c.Line("set k v")
+	online(ts, c)
+	if got := c.Line("wait 1 50").Int; got != 0 {
+		t.Errorf("WAIT counts %d replicas", got)
+	}
+}

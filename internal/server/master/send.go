@@ -81,9 +81,6 @@ func (r *Replica) finishFullSync() {
 	}
 	r.State = Online
 	r.ackedAt.Store(time.Now().Unix())
-	if !r.waitFirstAck {
-		r.Acked.CompareAndSwap(-1, 0)
-	}
 	m.CountGoodReplicas()
 	m.log.Noticef("Synchronization with replica %s succeeded", r.Label())
 	r.Post(r.next)
