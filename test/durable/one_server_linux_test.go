@@ -22,12 +22,16 @@ func TestSearchIsNeverPartial(t *testing.T) {
 		local text = table.concat(words, ' ')
 		for i = 1, tonumber(ARGV[1]) do redis.call('HSET', i, 'text', text) end`, "0", documents)
 	// The first answer that is not an error must be complete.
-	wantAll := func(n *grouptest.Node, mode string) {
+	wantAll := func(node func() *grouptest.Node, mode string) {
 		t.Helper()
-		c := n.Client(t)
-		c.Must(t, mode)
 		var reply oracle.Reply
 		oracle.Eventually(t, "the node answers a search", func() bool {
+			c, err := node().Dial()
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer c.Close()
+			c.Must(t, mode)
 			reply, _ = c.Do("FT.SEARCH", "i", "*", "LIMIT", "0", "0")
 			return len(reply.Elems) != 0
 		})
@@ -39,9 +43,10 @@ func TestSearchIsNeverPartial(t *testing.T) {
 	next := g.Others(old)[0]
 	g.Must(t, "FT.CREATE", "i", "SCHEMA", "text", "TEXT", "PHONETIC", "dm:en")
 	g.Transfer(t, next)
-	wantAll(next, "READWRITE")
+	// A leader that is slow to build its index hands over to a node that has finished.
+	wantAll(func() *grouptest.Node { return g.AwaitLeader(t) }, "READWRITE")
 	restart(t, old)
-	wantAll(old, "READONLY")
+	wantAll(func() *grouptest.Node { return old }, "READONLY")
 }
 
 // A scan is an iteration in progress.

@@ -155,7 +155,10 @@ var commandSuites = []string{"test/differential", "test/crossfeature"}
 // raceNodes runs the multi-node suites under the race detector. It omits the soak test, because that test measures
 // resident memory, which the race detector inflates.
 func raceNodes(p *project, c campaigns) []phase {
-	return raceSuitePhases(p, p.blackBoxSuites().within(waitingSuites...).except(soakSuite), c)
+	// A suite with durable clusters runs up to 18 instrumented servers. Two on two cores starve each other's leaders.
+	parallel := fmt.Sprint("-p=", max(1, runtime.NumCPU()/2))
+	suites := p.blackBoxSuites().within(waitingSuites...).except(soakSuite)
+	return raceSuitePhases(p, suites, c, parallel, "-timeout=60m")
 }
 
 func raceCommands(p *project, c campaigns) []phase {
@@ -166,13 +169,14 @@ func raceSuites(p *project, c campaigns) []phase {
 	return raceSuitePhases(p, p.blackBoxSuites().except(waitingSuites...).except(commandSuites...), c)
 }
 
-func raceSuitePhases(p *project, suites packageSet, c campaigns) []phase {
+func raceSuitePhases(p *project, suites packageSet, c campaigns, flags ...string) []phase {
 	checked := p.server("checked", checkedBuild)
 	checked.suiteFlags = checkedBuild
+	run := c.scaled(raceFactor).suites(checked, suites, append([]string{"-p=2"}, flags...)...)
 	return []phase{
 		{name: "install", run: install},
 		{name: "build", run: checked.build},
-		{name: "suites, race", needs: setupPhases, run: c.scaled(raceFactor).suites(checked, suites, "-p=2")},
+		{name: "suites, race", needs: setupPhases, run: run},
 	}
 }
 
