@@ -20,9 +20,9 @@ import (
 type Guard struct {
 	Restart
 	state    GuardState
-	deadline time.Duration   // when the current state ends at the latest
-	called   map[string]bool // the replicas that have called, and whether each was ahead at its last call
-	insists  bool            // only the replicas or a command can end a wait
+	deadline time.Duration    // when the current state ends at the latest
+	called   map[string]Claim // each replica's last claim, or the zero Claim if it was not ahead
+	untimed  bool             // only the replicas or a command can end a wait
 	lostData bool
 	lostAt   time.Duration // when a replica first showed that
 	best     Claim         // the newest data among the replicas that can take over
@@ -78,10 +78,10 @@ const (
 
 // NewGuard returns the Guard of a master that has just started.
 func NewGuard(r Restart) Guard {
-	g := Guard{Restart: r, state: Watching, deadline: r.Timeout, called: map[string]bool{}}
+	g := Guard{Restart: r, state: Watching, deadline: r.Timeout, called: map[string]Claim{}}
 	// Files without keys count as data if they are from the history that the replicas followed.
 	if _, hasHistory := r.Loaded.end(r.ServedID); r.Required > 0 && r.Empty && !hasHistory {
-		g.insists, g.Replicas = true, r.Required
+		g.untimed, g.Replicas = true, r.Required
 	}
 	if g.Replicas > 0 {
 		g.check(0)
@@ -99,8 +99,8 @@ func (g *Guard) State() GuardState { return g.state }
 // Holds reports whether the master must keep its data from clients and replicas.
 func (g *Guard) Holds() bool { return g.state == Checking || g.state == Yielding }
 
-// Insists reports whether the master waits without a time limit while it holds its data.
-func (g *Guard) Insists() bool { return g.insists }
+// Untimed reports whether the master waits without a time limit while it holds its data.
+func (g *Guard) Untimed() bool { return g.untimed }
 
 // LostData reports whether a replica has shown that the master has lost writes.
 func (g *Guard) LostData() bool { return g.lostData }
@@ -115,8 +115,8 @@ func (g *Guard) Call(now time.Duration, replica string, c Claim, currentID strin
 	// A replica that has synchronized since the restart has more than the master loaded, but got it from the master.
 	_, synchronized := c.end(currentID)
 	ahead := replica != "" && !synchronized && g.isAhead(c)
-	if replica != "" && (g.state == Checking || g.insists) {
-		g.noteCall(replica, ahead)
+	if replica != "" && (g.state == Checking || g.untimed) {
+		g.noteCall(replica, c, ahead)
 	}
 	if ahead && !g.lostData {
 		g.lostData, g.lostAt = true, now
@@ -129,6 +129,8 @@ func (g *Guard) Call(now time.Duration, replica string, c Claim, currentID strin
 	switch {
 	case !g.Holds():
 		return ""
+	case ahead && g.untimed:
+		return g.rankAmongAll(c)
 	case ahead:
 		return g.rank(now, c)
 	case g.state == Yielding:
@@ -137,26 +139,30 @@ func (g *Guard) Call(now time.Duration, replica string, c Claim, currentID strin
 	return RefusalChecking
 }
 
-// noteCall records the call of a replica, and ends an unlimited wait if no replica has data.
-func (g *Guard) noteCall(replica string, ahead bool) {
+// noteCall records the call of a replica, and ends an untimed wait if no replica has data.
+func (g *Guard) noteCall(replica string, c Claim, ahead bool) {
 	const maxCallers = 4096
-	if _, known := g.called[replica]; known || len(g.called) < maxCallers {
-		g.called[replica] = ahead
+	if !ahead {
+		c = Claim{}
 	}
-	if !g.insists || ahead || len(g.called) < g.Required {
+	if _, known := g.called[replica]; known || len(g.called) < maxCallers {
+		g.called[replica] = c
+	}
+	if !g.untimed || ahead || len(g.called) < g.Required {
 		return
 	}
-	for _, isAhead := range g.called {
-		if isAhead {
+	for _, other := range g.called {
+		if other.Known() {
 			return
 		}
 	}
 	g.state, g.deadline = Watching, g.Timeout
-	g.insists, g.lostData = false, false
+	g.untimed, g.lostData = false, false
 }
 
 // rank returns the reply to a replica that is ahead of the master. Only the best one may take over, because Sentinel
-// prefers a priority to an offset.
+// prefers a priority to an offset. One that has stopped calling is passed over, because at the deadline the master's
+// data would win, which is older than any of theirs.
 func (g *Guard) rank(now time.Duration, c Claim) (refusal string) {
 	if now-g.bestAt <= callTime && c.isWorseThan(g.best) {
 		return RefusalBehind
@@ -164,7 +170,21 @@ func (g *Guard) rank(now time.Duration, c Claim) (refusal string) {
 	if c.CanTakeOver {
 		g.best, g.bestAt = c, now
 	}
-	if now-g.lostAt < callTime || (g.insists && len(g.called) < g.Required) {
+	if now-g.lostAt < callTime {
+		return RefusalChecking
+	}
+	return RefusalAhead
+}
+
+// rankAmongAll is rank for an untimed wait. A claim counts until the same replica makes another one, even if the
+// replica is down, or if the Sentinels have yet to find it.
+func (g *Guard) rankAmongAll(c Claim) (refusal string) {
+	for _, other := range g.called {
+		if other.Known() && c.isWorseThan(other) {
+			return RefusalBehind
+		}
+	}
+	if len(g.called) < g.Required {
 		return RefusalChecking
 	}
 	return RefusalAhead
@@ -199,7 +219,7 @@ func (g *Guard) isAhead(c Claim) bool {
 
 // Tick lets time pass. followed is true if a replica is synchronized with the master.
 func (g *Guard) Tick(now time.Duration, followed bool) {
-	expired := now >= g.deadline && !g.insists
+	expired := now >= g.deadline && !g.untimed
 	switch {
 	case g.state == Checking && !g.lostData && (expired || len(g.called) >= g.Replicas):
 		g.state, g.deadline = Watching, g.Timeout

@@ -189,7 +189,10 @@ func TestRequiredReplicas(t *testing.T) {
 		{"a", claimAhead, RefusalChecking},
 		{"a", claimAhead, RefusalChecking}, // the other one may have more
 		{"b", claimBest, RefusalAhead},
-		{"b", Claim{}, RefusalBehind}, // it has restarted without persistence
+		{"a", claimAhead, RefusalBehind}, // the silence of the other one proves nothing
+		{"b", Claim{claimBest.Lineage, SourceConfigured, false}, RefusalAhead},
+		{"a", claimAhead, RefusalBehind}, // the Sentinels may yet find the other one
+		{"b", Claim{}, RefusalBehind},    // it has restarted without persistence
 		{"a", claimAhead, RefusalAhead},
 		{"a", Claim{}, ""},
 	} {

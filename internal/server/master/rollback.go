@@ -52,9 +52,10 @@ func (m *Master) changeGuard(change func()) {
 	m.engine.ApplyExpiryMode()
 	m.engine.ResumePostponed()
 	switch {
-	case m.guard.Holds() && m.guard.Insists():
-		m.log.Warningf("This master has no data, and is %v. It serves no keys until a replica has taken over, or %d "+
-			"have shown that they have none either. To serve anyway, send it REPLICAOF NO ONE.",
+	case m.guard.Holds() && m.guard.Untimed():
+		m.log.Warningf("This master has no data, and is %v. It serves no keys until the best of %d replicas has "+
+			"taken over, or all have shown that they have none either. To let another replica take over, send that "+
+			"one CONFIG SET repl-rollback-protection no. To serve without the data, send this master REPLICAOF NO ONE.",
 			state, m.guard.Required)
 	case state == replication.Checking:
 		m.log.Noticef("Commands wait for up to %v, because replicas may have newer data.",
