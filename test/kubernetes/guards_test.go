@@ -30,6 +30,10 @@ func TestGuards(t *testing.T) {
 		if r.mode == "durable" {
 			r.wantFailure("upgrade", "auth.existingNodeSecret=own", "must have the same password")
 			r.repairFirstPod()
+		} else {
+			r.helm("upgrade", "--set=config.maxmemory=100kb,config.maxmemory-policy=allkeys-lru", "--no-hooks")
+			r.check(&d, "a lower limit without the job's check")
+			r.helm("upgrade", "--set=config.maxmemory=50mb")
 		}
 
 		r.must("helm", "uninstall", r.name, "--namespace", r.namespace, "--wait")

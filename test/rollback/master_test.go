@@ -294,3 +294,22 @@ func TestRecordOfReplicasSurvivesDiskErrors(t *testing.T) {
 	master.Start(t)
 	wantReply(t, master, "SET k v", "MASTERDOWN")
 }
+
+// A restart takes back the higher limit under which the data was written.
+func TestLowerLimitEvictsOnlyOnCommand(t *testing.T) {
+	t.Parallel()
+	n := deploytest.StartNode(t, oracle.Ours(t),
+		"maxmemory 10mb", "maxmemory-policy allkeys-lru", "maxmemory-load-eviction no")
+	wantReply(t, n, "CONFIG SET maxmemory 0", "OK")
+	wantReply(t, n, "SETRANGE big 12000000 x", "12000001")
+	wantReply(t, n, "SAVE", "OK")
+	for _, decision := range []string{"maxmemory 10mb", "maxmemory-load-eviction yes"} {
+		n.Kill(t)
+		n.Start(t)
+		awaitInfo(t, n, "loading", "0")
+		wantReply(t, n, "SET k v", "OOM")
+		wantReply(t, n, "STRLEN big", "12000001")
+		wantReply(t, n, "CONFIG SET "+decision, "OK")
+		awaitInfo(t, n, "evicted_keys", "1")
+	}
+}

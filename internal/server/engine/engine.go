@@ -55,8 +55,9 @@ type Engine struct {
 	Counters    counters
 	Diagnostics diagnostics
 
-	builtin     *cmdtable.Table // see BuiltinCommands
-	compression compressionSetting
+	builtin       *cmdtable.Table // see BuiltinCommands
+	compression   compressionSetting
+	holdsEviction atomic.Bool // see holdEviction
 
 	// These slices are indexed by command ID (cmdtable.Row.ID).
 	handlers        []command.Handler

@@ -161,6 +161,7 @@ func (e *Engine) evictKeys(w *keyspace.Worker, excessBytes func() int64) (fits b
 		return true
 	}
 	if e.reviewEvictionHold() {
+		w.SweepAfterRefusal()
 		return false
 	}
 	before := w.Stats.Evicted

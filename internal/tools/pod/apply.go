@@ -95,6 +95,12 @@ func (p *pod) applyItems(group []string, stamp string, wanted func(item string) 
 		if items == nil { // without any, the command would apply all
 			return nil
 		}
+		if slices.Contains(items, "maxmemory") {
+			info, err := p.client.info(addr, "memory")
+			if err = cmp.Or(err, p.checkCapacity([]fields{info}, 0)); err != nil {
+				return err
+			}
+		}
 		changes, err := p.client.list(addr, append([]string{"RAFT", "APPLY"}, items...)...)
 		for _, change := range changes {
 			p.log.Info(change, "server", addr)

@@ -85,7 +85,7 @@ func (p *pod) defineFlags(f *pflag.FlagSet) {
 	f.StringVar(&p.mode, "mode", "", "the chart's `MODE`: sentinel, durable or cluster")
 	f.BoolVar(&p.hasShards, "shards", false, "the servers form a cluster")
 	f.BoolVar(&p.mayEvict, "allow-eviction", false, "move slots even to shards that must evict keys for them")
-	f.IntVar(&p.maxmemory, "maxmemory", 0, "the `BYTES` that each server will be limited to after shrink, or 0")
+	f.IntVar(&p.maxmemory, "maxmemory", 0, "the `BYTES` to which this revision limits each server, or 0")
 	f.StringVar(&p.service, "service", "", "the `HOST` of the headless service, which lists the pods that exist")
 	f.StringVar(&p.dir, "dir", "/data", "the server's `DIRECTORY`")
 	f.StringVar(&p.configDir, "config", "/config", "the `DIRECTORY` with the files layout and diagnostic")

@@ -42,7 +42,8 @@ func shrink(p *pod, _ []string) error {
 }
 
 // checkLowerLimit refuses a revision with whose maxmemory a running server would have to evict keys. A server
-// that does not answer is no obstacle, because the revision may be what repairs it.
+// that does not answer is no obstacle, because the revision may be what repairs it. Its keys are then protected by
+// maxmemory-load-eviction, or in a group by applyItems.
 func (r *resizer) checkLowerLimit() error {
 	infos := askAll(r.servers, func(addr string) (fields, error) {
 		info, err := r.client.info(addr, "memory")
@@ -245,15 +246,15 @@ func (r *resizer) checkRemainingShards(nodes, surplus []*remote.Node) error {
 
 // checkCapacity returns nil if the shards with the given INFO can each take an equal share of some bytes, now and with
 // the maxmemory of this revision. A shard that gets more than it can hold makes the migration fail; see rebalance.
-func (r *resizer) checkCapacity(shards []fields, moving int) error {
+func (p *pod) checkCapacity(shards []fields, moving int) error {
 	for _, info := range shards {
 		needed := number(info["used_memory"]) - number(info["mem_not_counted_for_evict"]) + moving/len(shards)
 		limit := number(info["maxmemory"])
 		switch {
-		case r.mayEvict:
-		case r.maxmemory != 0 && needed > r.maxmemory && (limit == 0 || r.maxmemory < limit):
+		case p.mayEvict:
+		case p.maxmemory != 0 && needed > p.maxmemory && (limit == 0 || p.maxmemory < limit):
 			return refusal(fmt.Sprintf("a server needs %d MB, but this revision has a maxmemory of %d MB; "+
-				"choose one with more, or evict keys first with CONFIG SET maxmemory", needed>>20, r.maxmemory>>20))
+				"choose one with more, or evict keys first with CONFIG SET maxmemory", needed>>20, p.maxmemory>>20))
 		case limit != 0 && needed > limit && moving != 0:
 			return refusal(fmt.Sprintf("a remaining shard needs %d MB, but its maxmemory is %d MB; raise that in an "+
 				"upgrade of its own, or in the mode cluster set jobs.allowEviction", needed>>20, limit>>20))

@@ -30,6 +30,7 @@ include /secrets/auth.conf
 {{- $_ := set $defaults "save" "" }}
 {{- else }}
 {{- $_ := set $defaults "appendonly" "yes" }}
+{{- $_ := set $defaults "maxmemory-load-eviction" "no" }}
 {{- end }}
 {{- if eq .Values.mode "cluster" }}
 {{- $_ := set $defaults "cluster-node-timeout" 5000 }}

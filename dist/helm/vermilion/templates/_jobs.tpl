@@ -23,12 +23,17 @@ chart-users-{{ include "vermilion.authChecksum" . | trunc 16 }}
 {{- concat $options (include "vermilion.tlsOptions" . | fromJsonArray) | toJson }}
 {{- end }}
 
+{{- define "vermilion.maxmemoryOption" -}}
+--maxmemory={{ include "vermilion.configBytes" (list . "maxmemory" (include "vermilion.maxmemory" .)) }}
+{{- end }}
+
 {{/* The command that completes this revision, as a list in JSON: (list $ WITH_USERS_AND_SETTINGS). */}}
 {{- define "vermilion.applyCommand" -}}
 {{- $ := first . }}
 {{- $command := list "redis-pod" "apply" }}
 {{- if last . }}
 {{- $command = concat $command (list (include "vermilion.settingsStamp" $) (include "vermilion.usersStamp" $)) }}
+{{- $command = append $command (include "vermilion.maxmemoryOption" $) }}
 {{- end }}
 {{- concat $command (include "vermilion.revisionOptions" $ | fromJsonArray) | toJson }}
 {{- end }}

@@ -1,6 +1,5 @@
 {{- /* Every revision has these jobs, because a rollback runs the hooks of the revision to which it returns. */}}
-{{- $maxmemory := include "vermilion.configBytes" (list . "maxmemory" (include "vermilion.maxmemory" .)) }}
-{{- $shrink := list "redis-pod" "shrink" (print "--maxmemory=" $maxmemory) }}
+{{- $shrink := list "redis-pod" "shrink" (include "vermilion.maxmemoryOption" .) }}
 {{- $shrink = concat $shrink (include "vermilion.revisionOptions" . | fromJsonArray) | toJson }}
 {{ include "vermilion.hook" (list . "shrink" "pre-upgrade,pre-rollback" $shrink) }}
 {{- if eq .Values.mode "durable" }}
