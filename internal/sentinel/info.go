@@ -20,6 +20,7 @@ type report struct {
 	linkUp     bool
 	linkDownMs int64 // -1000 if the link has not been up since the replica started
 	priority   int   // lower is better; 0 means never promote
+	restarted  bool  // it has started as a master, and may have lost data in that
 	offset     uint64
 	announced  bool // whether SENTINEL REPLICAS lists the replica (replica-announced)
 }
@@ -38,6 +39,10 @@ const noSwitchover = "no-failover"
 // refuses REPLICAOF.
 func (r *report) inSwitchover() bool { return r.failover != "" && r.failover != noSwitchover }
 
+// allowsPromotion reports whether the server may become the master. A former master is listed as a replica before it
+// has been made one, and reports no priority until then.
+func (r *report) allowsPromotion() bool { return r.priority != 0 && !r.restarted }
+
 // withInfo returns a copy of r that is updated from the output of INFO. Replica fields that are missing from the output
 // keep their values.
 func (r report) withInfo(info string) report {
@@ -45,6 +50,7 @@ func (r report) withInfo(info string) report {
 	r.replicas = nil
 	r.failover = ""
 	r.linkDownMs = 0
+	r.restarted = false
 	for line := range strings.SplitSeq(info, "\r\n") {
 		name, value, _ := strings.Cut(line, ":")
 		switch name {
@@ -65,6 +71,8 @@ func (r report) withInfo(info string) report {
 			r.priority, _ = strconv.Atoi(value)
 		case "slave_repl_offset":
 			r.offset, _ = strconv.ParseUint(value, 10, 64)
+		case "repl_rollback_state":
+			r.restarted = value != "settled"
 		case "replica_announced":
 			r.announced = value != "0"
 		case "master_failover_state":

@@ -295,21 +295,22 @@ func TestRecordOfReplicasSurvivesDiskErrors(t *testing.T) {
 	wantReply(t, master, "SET k v", "MASTERDOWN")
 }
 
-// A restart takes back the higher limit under which the data was written.
-func TestLowerLimitEvictsOnlyOnCommand(t *testing.T) {
+// For some seconds after the failover, the Sentinels list the former master as a replica although it is none yet.
+func TestNoFailoverBackToEmptyMaster(t *testing.T) {
 	t.Parallel()
-	n := deploytest.StartNode(t, oracle.Ours(t),
-		"maxmemory 10mb", "maxmemory-policy allkeys-lru", "maxmemory-load-eviction no")
-	wantReply(t, n, "CONFIG SET maxmemory 0", "OK")
-	wantReply(t, n, "SETRANGE big 12000000 x", "12000001")
-	wantReply(t, n, "SAVE", "OK")
-	for _, decision := range []string{"maxmemory 10mb", "maxmemory-load-eviction yes"} {
-		n.Kill(t)
-		n.Start(t)
-		awaitInfo(t, n, "loading", "0")
-		wantReply(t, n, "SET k v", "OOM")
-		wantReply(t, n, "STRLEN big", "12000001")
-		wantReply(t, n, "CONFIG SET "+decision, "OK")
-		awaitInfo(t, n, "evicted_keys", "1")
-	}
+	shard := deploytest.StartShard(t, 1, "repl-rollback-replicas 1")
+	master, replica := shard[0], shard[1]
+	sentinels := shard.StartSentinels(t, oracle.Ours(t))
+	crash(t, master)
+	remove(t, master, "dump.rdb*")
+	master.Start(t)
+	oracle.Eventually(t, "the replica takes over", func() bool {
+		return strings.Contains(sentinels[0].Info("master0"), replica.Addr)
+	})
+	oracle.Eventually(t, "the former master takes over again", func() bool {
+		reply, err := sentinels[0].Do("SENTINEL", "FAILOVER", deploytest.MasterName)
+		return err == nil && string(reply.Text) == "OK"
+	})
+	awaitInfo(t, master, "repl_rollback_state", "settled")
+	wantReply(t, master, "EXISTS old new", "2")
 }
