@@ -341,6 +341,7 @@ func TestFirstJobNeedsNothing(t *testing.T) {
 func TestRollbackGuards(t *testing.T) {
 	wantText(t, "{mode: cluster, config: {maxmemory: 1mb, appenddirname: aof}}",
 		"--maxmemory=1048576", "cluster-slot-migration-eviction no", " config.appenddirname=aof ")
+	wantText(t, "{mode: sentinel, config: {maxmemory: 20m}}", "repl-backlog-size 5000000", "maxmemory-load-eviction no")
 	wantText(t, "{mode: cluster, resources: {limits: null}}", "--maxmemory=0")
 }
 
@@ -378,6 +379,7 @@ func TestBadValues(t *testing.T) {
 		{"livenessProbe: {timeoutSeconds: 2}", "at least 4"},
 		{"config: {maxmemory: 1023mb}", "would be killed"},
 		{"config: {repl-backlog-size: 4gb}", "would be killed"},
+		{"config: {maxmemory: 20mb, repl-backlog-size: 20mb}", "no room for keys"},
 		{"{mode: sentinel, service: &s {type: NodePort, nodePort: 30001}, sentinel: {masterService: *s}}", "differ"},
 		{"replicas: 3", "replicas"},
 		{"{mode: durable, replicaCount: 4}", "must be 3, 5 or 7"},

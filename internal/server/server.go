@@ -150,6 +150,7 @@ func (srv *Server) Start() error {
 	}
 	srv.recordDataSource()
 	srv.masterRole.ReadServed()
+	srv.persist.WatchMemoryLimit(srv.search.Indexes.IsRebuilding)
 	if srv.group != nil {
 		if err := srv.group.Listen(srv.source.raftDir); err != nil {
 			srv.Poll.Stop()

@@ -17,7 +17,7 @@ func (l *Loop) catchUpCompression(isReplay bool) {
 	l.sweptFor = l.Worker.Allocated
 }
 
-// watchMemoryFit registers the checks for data that does not fit into maxmemory, or only when it is compressed.
+// watchMemoryFit registers the warnings about data that may fit into maxmemory only when it is compressed.
 func (e *Engine) watchMemoryFit() {
 	e.Hooks.LoadingEnded = append(e.Hooks.LoadingEnded, e.checkMemoryFit)
 	e.Hooks.RoleChanged = append(e.Hooks.RoleChanged, func() {
@@ -29,6 +29,21 @@ func (e *Engine) watchMemoryFit() {
 		e.warnIfPlainDataExceedsMaxmemory()
 		return nil
 	}, "value-compression")
+}
+
+// checkMemoryFit is called when the server has received its data from elsewhere. A small excess is normal for a
+// cache that was full.
+func (e *Engine) checkMemoryFit() {
+	e.compression.holdsEviction.Store(false)
+	if e.Cfg.Maxmemory == 0 {
+		return
+	}
+	excess := e.MemoryOverLimit()
+	if excess <= int64(e.Cfg.Maxmemory/20) || e.holdEviction(excess) {
+		return
+	}
+	e.Log.Warningf("WARNING: The data exceeds maxmemory by %.2f Mb. As a master, this server will evict keys or "+
+		"refuse writes, depending on maxmemory-policy.", float64(excess)/(1<<20))
 }
 
 func (e *Engine) warnIfPlainDataExceedsMaxmemory() {

@@ -20,7 +20,8 @@ type compressionSetting struct {
 	adopted bool // it is on because of a mark, and not by configuration
 	ofGroup bool // see LeaveCompressionToGroup
 
-	markDue atomic.Bool // a change has yet to be propagated
+	markDue       atomic.Bool // a change has yet to be propagated
+	holdsEviction atomic.Bool // see holdEviction
 }
 
 func (e *Engine) watchCompressionSetting() {
@@ -112,10 +113,30 @@ func (e *Engine) NoteConfigured(name string) {
 	case "value-compression":
 		e.compression.adopted = false
 	case "maxmemory", "maxmemory-policy":
-		e.holdsEviction.Store(false)
-	case "maxmemory-load-eviction":
-		if e.Cfg.MaxmemoryLoadEviction {
-			e.holdsEviction.Store(false)
-		}
+		e.compression.holdsEviction.Store(false)
+		e.Lifecycle.LimitUnconfirmed.Store(false)
 	}
+}
+
+// holdEviction is called when received data exceeds maxmemory by excess bytes. A master that had to adopt the setting
+// was not configured for this data, so it keeps the keys until an operator decides. The result reports whether it does.
+func (e *Engine) holdEviction(excess int64) bool {
+	if !e.compression.adopted || e.IsReplica() || e.Hooks.Group != nil {
+		return false
+	}
+	e.compression.holdsEviction.Store(true)
+	e.Log.Warningf("WARNING: The data exceeds maxmemory by %.2f Mb, even with value-compression. This server evicts "+
+		"no keys and refuses writes until the data fits. Raise the limit with CONFIG SET maxmemory, or allow "+
+		"eviction with CONFIG SET maxmemory-policy.", float64(excess)/(1<<20))
+	return true
+}
+
+// reviewEvictionHold ends the hold if it is no longer needed, and reports whether it lasts. The caller must be inside
+// the gate.
+func (e *Engine) reviewEvictionHold() (lasts bool) {
+	holds := &e.compression.holdsEviction
+	if holds.Load() && (e.IsReplica() || e.MemoryOverLimit() <= 0) {
+		holds.Store(false)
+	}
+	return holds.Load()
 }

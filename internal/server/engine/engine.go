@@ -55,9 +55,8 @@ type Engine struct {
 	Counters    counters
 	Diagnostics diagnostics
 
-	builtin       *cmdtable.Table // see BuiltinCommands
-	compression   compressionSetting
-	holdsEviction atomic.Bool // see holdEviction
+	builtin     *cmdtable.Table // see BuiltinCommands
+	compression compressionSetting
 
 	// These slices are indexed by command ID (cmdtable.Row.ID).
 	handlers        []command.Handler
@@ -112,6 +111,8 @@ type lifecycle struct {
 	// waiting.
 	ShutdownDeadline atomic.Int64
 	Exiting          atomic.Bool // the final save is done, and no more commands run
+	// LimitUnconfirmed keeps the server from evicting keys, because a restart may have lowered maxmemory by mistake.
+	LimitUnconfirmed atomic.Bool
 }
 
 // diagnostics holds the logs and trackers that operators query by command.

@@ -160,9 +160,9 @@ func (e *Engine) evictKeys(w *keyspace.Worker, excessBytes func() int64) (fits b
 	if e.Space.CompressToFit(w, excessBytes) {
 		return true
 	}
-	if e.reviewEvictionHold() {
+	if e.reviewEvictionHold() || e.Lifecycle.LimitUnconfirmed.Load() {
 		w.SweepAfterRefusal()
-		return false
+		return e.MemoryOverLimit() <= 0
 	}
 	before := w.Stats.Evicted
 	if e.Importing() {

@@ -24,7 +24,12 @@ metrics-bind ""
 dir /data
 include /secrets/auth.conf
 {{- $maxmemory := include "vermilion.maxmemory" . }}
-{{- $backlog := printf "%dmb" (div (trimSuffix "mb" $maxmemory) 20 | max 10) }}
+{{- /* The backlog counts against maxmemory, so it must leave room for keys. */}}
+{{- $bytes := include "vermilion.configBytes" (list . "maxmemory" $maxmemory) | int64 }}
+{{- $backlog := div $bytes 20 | max (mul 10 1024 1024) }}
+{{- if $bytes }}
+{{- $backlog = div $bytes 4 | min $backlog | max 16384 }}
+{{- end }}
 {{- $defaults := dict "maxmemory" $maxmemory "repl-backlog-size" $backlog }}
 {{- if eq .Values.mode "durable" }}
 {{- $_ := set $defaults "save" "" }}

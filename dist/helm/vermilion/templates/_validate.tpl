@@ -124,6 +124,10 @@
       "resources.limits.memory, which is" (print $limit ".") "Raise the limit, or leave" $name "to the chart.") }}
   {{- end }}
 {{- end }}
+{{- $maxmemory := include "vermilion.configBytes" (list $ "maxmemory" (include "vermilion.maxmemory" $)) | int64 }}
+{{- if and $maxmemory (ge (include "vermilion.configBytes" (list $ "repl-backlog-size" 0) | int64) $maxmemory) }}
+  {{- fail "config.repl-backlog-size must be below maxmemory, because the backlog would leave no room for keys." }}
+{{- end }}
 {{- end }}
 
 {{/* (list NAME VALUES) */}}
