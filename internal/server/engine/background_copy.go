@@ -33,7 +33,7 @@ func (l *Loop) startBackgroundCopy(s *Session, c *command.Ctx) {
 	e, w := l.Engine, l.Worker
 	w.CloseGate()
 	defer w.OpenGate()
-	if s.closed {
+	if s.IsClosed() {
 		return
 	}
 	s.postponeAndKeepAlive()

@@ -65,7 +65,7 @@ func (s *Session) CountMemory() {
 	if s.Roles.Importer != nil {
 		extra.imported = int64(s.Buffers.InputCap)
 	}
-	if m := s.totalMemory() - extra.imported + extra.total(); !s.closed && (m != s.memory || extra != s.extra) {
+	if m := s.totalMemory() - extra.imported + extra.total(); !s.IsClosed() && (m != s.memory || extra != s.extra) {
 		s.setMemory(m, extra)
 	}
 }
@@ -127,7 +127,7 @@ func (s *Session) totalMemory() int64 {
 
 // SetNoEvict implements CLIENT NO-EVICT.
 func (s *Session) SetNoEvict(on bool) {
-	if s.noEvict == on || s.closed {
+	if s.noEvict == on || s.IsClosed() {
 		return
 	}
 	s.noEvict = on

@@ -98,7 +98,7 @@ func (a *Applier) applyCompressionMark(on bool) {
 		e.CloseGateBetweenScripts(w, a.ctx)
 		defer w.OpenGate()
 	}
-	if a.session.closed { // the sender may no longer be the master
+	if a.session.IsClosed() { // the sender may no longer be the master
 		return
 	}
 	a.wrote = true // the sender's lineage counts all that reaches the AOF

@@ -46,7 +46,7 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 		} else if text != "" {
 			l.Stats[row.ID].Rejected++
 			s.reject(c, row, text)
-		} else if s.closed { // the client was evicted to free memory
+		} else if s.IsClosed() { // the client was evicted to free memory
 			return
 		} else if l.Engine.Conditions.Any(IsPaused|pausesSlots|ScriptBusy) && s.mustWait(effective) {
 			s.postpone()
@@ -300,7 +300,7 @@ func (l *Loop) callExclusive(s *Session, c *command.Ctx, row *cmdtable.Row) {
 		text = l.RefuseIfStripeFull(s, c, row)
 	}
 	switch {
-	case s.closed:
+	case s.IsClosed():
 		// The client was killed while it waited for the gate, so the command must not run. That matters most if the
 		// client was this server's master.
 	case s.postponed:

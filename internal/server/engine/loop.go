@@ -267,10 +267,10 @@ func (e *Engine) Closed(c *netpoll.Conn, err error) {
 // detach removes a session from the list of clients and detaches its roles. It is idempotent. It is called on the
 // session's loop inside the gate, or with the gate held exclusively.
 func (l *Loop) detach(s *Session) {
-	if s.closed {
+	if s.IsClosed() {
 		return
 	}
-	s.closed = true
+	s.closed.Store(true)
 	if s.Roles.Subscriber != nil {
 		s.Roles.Subscriber.Leave()
 	}
@@ -313,7 +313,7 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 	}
 	l.Enter()
 	switch {
-	case s.closed || e.Lifecycle.Exiting.Load():
+	case s.IsClosed() || e.Lifecycle.Exiting.Load():
 		// discard the input; during shutdown, writes after the final save would be lost
 		consumed = len(in)
 	case s.isReplicationSource() && e.Conditions.Any(ScriptBusy):

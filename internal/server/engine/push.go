@@ -62,7 +62,7 @@ func (l *Loop) BeforeReply(fn func()) {
 func (l *Loop) EnforceClientLimits() {
 	for i, s := range l.overLimit {
 		l.overLimit[i] = nil
-		if !s.closed {
+		if !s.IsClosed() {
 			s.overOutputLimit(s.Conn.Unsent())
 		}
 	}

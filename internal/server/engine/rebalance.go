@@ -26,7 +26,7 @@ func (e *Engine) Move(from *netpoll.Loop, moves []netpoll.Move) {
 // movable reports whether the session can move to another event loop. It cannot if the current loop has other
 // references to the session, or if the loop's mailbox may hold messages for it.
 func (s *Session) movable() bool {
-	return !s.closed && !s.halted() && !s.Conn.HasReceiveBuffer() && !s.monitoring &&
+	return !s.IsClosed() && !s.halted() && !s.Conn.HasReceiveBuffer() && !s.monitoring &&
 		s.Settings.ScriptDebug == ScriptDebugOff &&
 		s.Roles.Replica == nil && s.Roles.Master == nil && s.Roles.Subscriber == nil && s.Roles.Tracking == nil
 }

@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"unsafe"
 
 	"vermilion/internal/acl"
@@ -50,15 +51,15 @@ type Session struct {
 	lastActive int64 // see LastActive
 	lastRow    *cmdtable.Row
 
-	closed       bool // see IsClosed
-	postponed    bool // see postpone
-	awaitsWork   bool // see awaitWork
-	monitoring   bool // MONITOR
-	noEvict      bool // CLIENT NO-EVICT
-	noTouch      bool // CLIENT NO-TOUCH
-	importSource bool // CLIENT IMPORT-SOURCE
-	zeroCopy     bool // the connection supports zero-copy replies
-	via          Port // see Via
+	closed       atomic.Bool // see IsClosed
+	postponed    bool        // see postpone
+	awaitsWork   bool        // see awaitWork
+	monitoring   bool        // MONITOR
+	noEvict      bool        // CLIENT NO-EVICT
+	noTouch      bool        // CLIENT NO-TOUCH
+	importSource bool        // CLIENT IMPORT-SOURCE
+	zeroCopy     bool        // the connection supports zero-copy replies
+	via          Port        // see Via
 
 	multi    *transaction      // the commands queued since MULTI; nil outside a transaction
 	watcher  *keyspace.Watcher // nil before the first WATCH
@@ -116,8 +117,8 @@ type bufferSizes struct {
 	readAhead int // input that was read behind a blocked command, in addition to InputCap; updated on each tick
 }
 
-// IsClosed reports whether the session has been removed from the list of clients.
-func (s *Session) IsClosed() bool { return s.closed }
+// IsClosed reports whether the session has been removed from the list of clients. Any goroutine may call it.
+func (s *Session) IsClosed() bool { return s.closed.Load() }
 
 // IsPostponed reports whether the session's next command waits, unexecuted, in its input buffer.
 func (s *Session) IsPostponed() bool { return s.postponed }
@@ -232,7 +233,7 @@ func (s *Session) countInput(bytes int) {
 // updateBufferStats records the sizes of the connection's buffers after a batch, and enforces the output limit.
 func (s *Session) updateBufferStats(c *netpoll.Conn, unread int) {
 	l := s.Loop
-	if s.closed {
+	if s.IsClosed() {
 		return
 	}
 	s.lastActive = l.Worker.Now
@@ -303,7 +304,7 @@ func (s *Session) overOutputLimit(unsent int) bool {
 	}
 	waiting, limit := limitedOutput(unsent), &s.Loop.Engine.Cfg.ClientOutputBufferLimit[s.Class]
 	over := s.ExceedsOutputLimit(limit, waiting) || (waiting > maxUnauthenticatedOutput && s.needsAuth())
-	if !over || s.closed {
+	if !over || s.IsClosed() {
 		return false
 	}
 	s.Loop.Engine.Log.Warningf("Client %s closed for overcoming of output buffer limits.", s.InfoForLog())

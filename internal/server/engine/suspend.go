@@ -143,7 +143,7 @@ func (l *Loop) runTaskInline(s *Session, c *command.Ctx, row *cmdtable.Row, task
 	w.Lock(c.DB, c.Keys)
 	text := s.recheck(c, row)
 	switch {
-	case s.closed:
+	case s.IsClosed():
 	case text != "":
 		s.reject(c, row, text)
 	default:
