@@ -33,7 +33,7 @@ func TestGuards(t *testing.T) {
 		} else {
 			r.helm("upgrade", "--set=config.maxmemory=100kb,config.maxmemory-policy=allkeys-lru", "--no-hooks")
 			r.check(&d, "a lower limit without the job's check")
-			r.helm("upgrade", "--set=config.maxmemory=50mb")
+			r.helm("upgrade", "--set=config.maxmemory=50mb", "--no-hooks=false")
 		}
 
 		r.must("helm", "uninstall", r.name, "--namespace", r.namespace, "--wait")
