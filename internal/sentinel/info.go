@@ -50,7 +50,7 @@ func (r report) withInfo(info string) report {
 	r.replicas = nil
 	r.failover = ""
 	r.linkDownMs = 0
-	r.restarted = false
+	var rollbackState, streamOffset string
 	for line := range strings.SplitSeq(info, "\r\n") {
 		name, value, _ := strings.Cut(line, ":")
 		switch name {
@@ -72,7 +72,9 @@ func (r report) withInfo(info string) report {
 		case "slave_repl_offset":
 			r.offset, _ = strconv.ParseUint(value, 10, 64)
 		case "repl_rollback_state":
-			r.restarted = value != "settled"
+			rollbackState = value
+		case "master_repl_offset":
+			streamOffset = value
 		case "replica_announced":
 			r.announced = value != "0"
 		case "master_failover_state":
@@ -86,6 +88,9 @@ func (r report) withInfo(info string) report {
 			}
 		}
 	}
+	// Redis reports no rollback state, and may have data at offset 0.
+	lacksHistory := r.role == masterKind && streamOffset == "0"
+	r.restarted = rollbackState != "" && (rollbackState != "settled" || lacksHistory)
 	return r
 }
 

@@ -52,3 +52,17 @@ func TestBetterReplica(t *testing.T) {
 		}
 	}
 }
+
+func TestPromotionOfFormerMaster(t *testing.T) {
+	for info, want := range map[string]bool{
+		"master_repl_offset:0":                                 true,
+		"master_repl_offset:0\r\nrepl_rollback_state:settled":  false,
+		"master_repl_offset:9\r\nrepl_rollback_state:settled":  true,
+		"master_repl_offset:9\r\nrepl_rollback_state:watching": false,
+	} {
+		r := report{priority: defaultPriority}.withInfo("role:master\r\n" + info)
+		if got := r.allowsPromotion(); got != want {
+			t.Errorf("%q: got %v, want %v", info, got, want)
+		}
+	}
+}
