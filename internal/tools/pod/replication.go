@@ -101,14 +101,15 @@ func (r *replicated) leave(waited time.Duration) error {
 	case isMaster && waited < time.Second: // replicas that are stopping too must not be chosen
 		return errors.New("stopping")
 	}
+	// The Sentinels count their own majority. This pod's list of them is outdated if the upgrade removes some.
 	opinions := r.askSentinels()
-	master, err := r.agreedMaster(opinions)
+	isNamed := len(opinions) > 0 && opinions[0].master == r.self
 	switch {
-	case !isMaster && (err != nil || master != r.self):
+	case !isMaster && !isNamed:
 		return nil
-	case err != nil:
-		return err
-	case !isMaster || master != r.self || slices.ContainsFunc(opinions, (*opinion).isFailingOver):
+	case len(opinions) == 0:
+		return errors.New("cannot hand the master role over: no Sentinel answers")
+	case !isMaster || !isNamed || slices.ContainsFunc(opinions, (*opinion).isFailingOver):
 		return errors.New("handing the master role over")
 	}
 	for _, o := range opinions {

@@ -1,11 +1,15 @@
 package pod
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
+	"vermilion/internal/net/resp"
 	"vermilion/internal/replication"
 )
 
@@ -43,6 +47,27 @@ func TestAgreedMaster(t *testing.T) {
 		if got, err := p.agreedMaster(opinions); got != want || (err == nil) != (want != "") {
 			t.Errorf("%q: got %q, %v", masters, got, err)
 		}
+	}
+}
+
+// An upgrade removes Sentinels before it restarts the master, which still lists them.
+func TestHandoverAfterSentinelsWereRemoved(t *testing.T) {
+	r := replicated{pod: newVolume(t)}
+	r.self, _ = fakeServer(t, "role:master connected_slaves:1")
+	host, port := split(r.self)
+	var asked atomic.Bool
+	survivor := serveReplies(t, func(command resp.Value) string {
+		switch command.Elems[1].Str {
+		case "GET-MASTER-ADDR-BY-NAME":
+			return fmt.Sprintf("*2\r\n+%s\r\n+%s\r\n", host, port)
+		case "FAILOVER":
+			asked.Store(true)
+		}
+		return "*0\r\n"
+	})
+	r.sentinels = []string{survivor, "127.0.0.1:1", "127.0.0.1:2"}
+	if err := r.leave(time.Minute); !asked.Load() {
+		t.Errorf("the master has not asked for a failover: %v", err)
 	}
 }
 

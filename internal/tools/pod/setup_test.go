@@ -176,12 +176,23 @@ func TestLostFirstShard(t *testing.T) {
 // commands that begin with RAFT.
 func fakeServer(t *testing.T, info string) (addr string, raftCommands *atomic.Int32) {
 	t.Helper()
+	raftCommands = new(atomic.Int32)
+	return serveReplies(t, func(command resp.Value) string {
+		if command.Elems[0].Str == "RAFT" {
+			raftCommands.Add(1)
+		}
+		return fmt.Sprintf("$%d\r\n%s\r\n", len(info), strings.ReplaceAll(info, " ", "\n"))
+	}), raftCommands
+}
+
+// serveReplies answers every command with what reply returns, in RESP.
+func serveReplies(t *testing.T, reply func(command resp.Value) string) (addr string) {
+	t.Helper()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { ln.Close() })
-	raftCommands = new(atomic.Int32)
 	serve := func(conn net.Conn) {
 		defer conn.Close()
 		for in := resp.NewReader(bufio.NewReader(conn)); ; {
@@ -189,10 +200,7 @@ func fakeServer(t *testing.T, info string) (addr string, raftCommands *atomic.In
 			if err != nil {
 				return
 			}
-			if command.Elems[0].Str == "RAFT" {
-				raftCommands.Add(1)
-			}
-			fmt.Fprintf(conn, "$%d\r\n%s\r\n", len(info), strings.ReplaceAll(info, " ", "\n"))
+			fmt.Fprint(conn, reply(command))
 		}
 	}
 	go func() {
@@ -200,7 +208,7 @@ func fakeServer(t *testing.T, info string) (addr string, raftCommands *atomic.In
 			go serve(conn)
 		}
 	}()
-	return ln.Addr().String(), raftCommands
+	return ln.Addr().String()
 }
 
 func TestCheckEmpty(t *testing.T) {
