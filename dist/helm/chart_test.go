@@ -341,7 +341,8 @@ func TestFirstJobNeedsNothing(t *testing.T) {
 func TestRollbackGuards(t *testing.T) {
 	wantText(t, "{mode: cluster, config: {maxmemory: 1mb, appenddirname: aof}}",
 		"--maxmemory=1048576", "cluster-slot-migration-eviction no", " config.appenddirname=aof ")
-	wantText(t, "{mode: sentinel, config: {maxmemory: 20m}}", "repl-backlog-size 5000000", "maxmemory-load-eviction no")
+	wantText(t, "{mode: sentinel, config: {maxmemory: 20m}}", "repl-backlog-size 5000000",
+		"maxmemory-shrink-protection yes")
 	wantText(t, "{mode: cluster, resources: {limits: null}}", "--maxmemory=0")
 }
 

@@ -182,7 +182,7 @@ type Config struct {
 	MaxmemoryPolicy           EvictionPolicy // which keys to evict at the limit
 	MaxmemorySamples          int            // keys sampled per eviction
 	MaxmemoryEvictionTenacity int            // how much time eviction may take
-	MaxmemoryLoadEviction     bool           // a restart with a lower limit may evict keys
+	MaxmemoryShrinkProtection bool           // a restart with a lower limit evicts no keys
 	// limit on cached EVAL scripts in bytes; -n means n% of maxmemory; 0 for no limit
 	MaxmemoryScripts              int64
 	LfuLogFactor                  int   // how slowly the LFU counter grows

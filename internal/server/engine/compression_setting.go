@@ -114,7 +114,7 @@ func (e *Engine) NoteConfigured(name string) {
 		e.compression.adopted = false
 	case "maxmemory", "maxmemory-policy":
 		e.compression.holdsEviction.Store(false)
-		e.Lifecycle.LimitUnconfirmed.Store(false)
+		e.Lifecycle.PreviousLimit.Store(0)
 	}
 }
 

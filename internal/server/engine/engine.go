@@ -111,8 +111,8 @@ type lifecycle struct {
 	// waiting.
 	ShutdownDeadline atomic.Int64
 	Exiting          atomic.Bool // the final save is done, and no more commands run
-	// LimitUnconfirmed keeps the server from evicting keys, because a restart may have lowered maxmemory by mistake.
-	LimitUnconfirmed atomic.Bool
+	// PreviousLimit, unless it is 0, is the higher maxmemory under which the data was written. See HoldsEviction.
+	PreviousLimit atomic.Uint64
 }
 
 // diagnostics holds the logs and trackers that operators query by command.

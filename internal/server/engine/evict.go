@@ -154,13 +154,19 @@ func (c *cron) evictSome() (more bool) {
 	return more
 }
 
+// HoldsEviction reports whether the server refuses writes at maxmemory whatever the policy, because the data was
+// written under other settings, and no operator has decided. The caller must be inside the gate.
+func (e *Engine) HoldsEviction() bool {
+	return e.reviewEvictionHold() || e.Lifecycle.PreviousLimit.Load() != 0
+}
+
 // evictKeys is keyspace.Space.Evict, once compression cannot help. In import-mode it only compresses. It also records
 // that a replica has dropped keys that its master still has.
 func (e *Engine) evictKeys(w *keyspace.Worker, excessBytes func() int64) (fits bool) {
 	if e.Space.CompressToFit(w, excessBytes) {
 		return true
 	}
-	if e.reviewEvictionHold() || e.Lifecycle.LimitUnconfirmed.Load() {
+	if e.HoldsEviction() {
 		w.SweepAfterRefusal()
 		return e.MemoryOverLimit() <= 0
 	}

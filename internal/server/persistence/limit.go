@@ -1,9 +1,11 @@
 package persistence
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"path/filepath"
 	"sync"
@@ -14,67 +16,116 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// A limitRecord implements "maxmemory-load-eviction no". The size of the data cannot tell whether a restart has lowered
-// the limit, because a full cache is often above it too. So a file next to the RDB file records the maxmemory that is
-// in force. A lower one is unconfirmed until the complete data has been seen to fit, or until CONFIG SET names it.
+// A limitRecord implements maxmemory-shrink-protection. The size of the data cannot tell whether the limit has been
+// lowered, because a full cache is often above it too. So the limit under which the data was written is recorded: in a
+// file next to the RDB file for a restart, and in every snapshot for a replica. Data without a record counts as
+// written without a limit.
 //
-// After startup, only the cron changes the fields.
+// A lower limit evicts nothing until CONFIG SET names it, or until the complete data fits. From then on, it takes new
+// writes to reach it, and those are what maxmemory-policy is for.
 type limitRecord struct {
-	engine       *engine.Engine
+	persist      *Persistence
 	path         string
 	isRebuilding func() bool
-	wasMissing   bool   // the server has started without a valid file
-	saved        string // what this process has last written to the file
-	hasWarned    bool   // about data that does not fit
-	hasFailed    bool   // the last write
+
+	// The cron uses these fields inside the gate, and others with the gate held exclusively.
+	isFromFile bool // the server is loading its own files, whose snapshot may be older than the record
+	hasWarned  bool // about data that does not fit
+
+	mu        sync.Mutex
+	saved     string // what this process has last written to the file
+	hasFailed bool   // the last write
 }
 
-const limitFormat = "maxmemory %d\n"
+const (
+	limitFormat = "maxmemory %d\n"
+	auxLimit    = "maxmemory"
+)
 
-// WatchMemoryLimit keeps a lowered maxmemory from evicting keys, if maxmemory-load-eviction is off. isRebuilding
+// WatchMemoryLimit keeps a lowered maxmemory from evicting keys, if maxmemory-shrink-protection is on. isRebuilding
 // reports whether the indexes of the loaded data are still growing. It must be called before the server starts.
 func (p *Persistence) WatchMemoryLimit(isRebuilding func() bool) {
 	e := p.engine
-	if e.Cfg.MaxmemoryLoadEviction || e.InGroup() { // only a command changes the limit of a group
+	if !e.Cfg.MaxmemoryShrinkProtection || e.InGroup() { // only a command changes the limit of a group
 		return
 	}
 	path := filepath.Join(e.Cfg.Dir(), e.Cfg.Dbfilename+".maxmemory")
-	r := &limitRecord{engine: e, path: path, isRebuilding: isRebuilding}
-	previous, err := r.read()
-	r.wasMissing = err != nil
-	e.Lifecycle.LimitUnconfirmed.Store(r.wasMissing || previous == 0 || e.Cfg.Maxmemory < previous)
+	r := &limitRecord{persist: p, path: path, isRebuilding: isRebuilding}
+	p.limit = r
+	limit, err := r.read()
+	r.adopt(limit)
+	r.isFromFile = err == nil
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, r.tick)
-	if r.wasMissing {
-		// A new server has its record before the first write, which may exceed the limit.
-		saveFirst := sync.OnceFunc(func() { r.save(r.review()) })
-		e.Hooks.LoadingEnded = append(e.Hooks.LoadingEnded, saveFirst, func() {
-			if e.IsReplica() { // a new node of a cluster has confirmed the limit as an empty master
-				e.Lifecycle.LimitUnconfirmed.Store(true)
-			}
-		})
+	e.Hooks.LoadingEnded = append(e.Hooks.LoadingEnded, func() {
+		r.isFromFile = false
+		if !e.HasData() {
+			e.Lifecycle.PreviousLimit.Store(0)
+		}
+		r.save(r.current()) // before the first write, which may exceed the limit
+	})
+}
+
+// adopt notes that the data was written under a limit in bytes, or 0 for none. The gate must be held exclusively.
+func (r *limitRecord) adopt(limit uint64) {
+	if r.isFromFile {
+		return
 	}
+	e := r.persist.engine
+	previous := cmp.Or(limit, math.MaxInt64)
+	if e.Cfg.Maxmemory == 0 || e.Cfg.Maxmemory >= previous {
+		previous = 0
+	}
+	e.Lifecycle.PreviousLimit.Store(previous)
+	r.hasWarned = false
+}
+
+// current returns the limit to record. The caller must hold the gate.
+func (r *limitRecord) current() uint64 {
+	e := r.persist.engine
+	return cmp.Or(e.Lifecycle.PreviousLimit.Load(), e.Cfg.Maxmemory)
 }
 
 func (r *limitRecord) tick(w *keyspace.Worker, _ time.Time) {
 	w.Enter()
-	content := r.review()
+	r.confirmIfFits()
+	limit, isLoading := r.current(), r.persist.engine.Loading()
 	w.Leave()
-	r.save(content)
+	if !isLoading {
+		r.save(limit)
+	}
 }
 
-// review tries to confirm the limit, and returns what to save. The caller must hold the gate.
-func (r *limitRecord) review() (content string) {
-	e := r.engine
-	if e.Lifecycle.LimitUnconfirmed.Load() {
-		r.confirmIfFits()
+// confirmIfFits confirms a lower limit if the data is complete and fits. The caller must hold the gate.
+func (r *limitRecord) confirmIfFits() {
+	e := r.persist.engine
+	const incomplete = engine.IsLoading | engine.MasterLinkDown | engine.AwaitsReplicas | engine.Yielding
+	if e.Lifecycle.PreviousLimit.Load() == 0 || e.Conditions.Any(incomplete) || r.isRebuilding() {
+		return
 	}
-	if e.Lifecycle.LimitUnconfirmed.Load() {
-		return "" // leaves the record of an earlier process, and takes back one that this process has saved
+	excess := e.MemoryOverLimit() + r.backlogGrowth()
+	if excess <= 0 {
+		e.Lifecycle.PreviousLimit.Store(0)
+	} else if !r.hasWarned {
+		r.hasWarned = true
+		e.Log.Warningf("WARNING: The data and a full replication backlog exceed a new maxmemory by %.2f Mb. As a "+
+			"master, this server refuses writes at the limit instead of evicting keys. Raise the limit, or confirm it "+
+			"with CONFIG SET maxmemory %d.", float64(excess)/(1<<20), e.Cfg.Maxmemory)
 	}
-	return fmt.Sprintf(limitFormat, e.Cfg.Maxmemory)
 }
 
-func (r *limitRecord) save(content string) {
+// backlogGrowth returns by how many bytes the replication backlog can still grow. It does so even if the data does not.
+func (r *limitRecord) backlogGrowth() int64 {
+	growth := r.persist.cfg.ReplBacklogSize
+	if stream := r.persist.changes.Stream.State(); stream.Active {
+		growth -= stream.Offset - stream.First
+	}
+	return max(growth, 0)
+}
+
+func (r *limitRecord) save(limit uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	content := fmt.Sprintf(limitFormat, limit)
 	if content == r.saved {
 		return
 	}
@@ -82,52 +133,29 @@ func (r *limitRecord) save(content string) {
 	if err == nil {
 		r.saved = content
 	} else if !r.hasFailed {
-		r.engine.Log.Warningf("Can't record maxmemory in %s: %v", r.path, err)
+		r.persist.log.Warningf("Can't record maxmemory in %s: %v", r.path, err)
 	}
 	r.hasFailed = err != nil
 }
 
-// confirmIfFits confirms the limit if the data is complete and fits. The caller must hold the gate.
-func (r *limitRecord) confirmIfFits() {
-	e := r.engine
-	if e.Cfg.Maxmemory == 0 {
-		e.Lifecycle.LimitUnconfirmed.Store(false)
-		return
-	}
-	const incomplete = engine.IsLoading | engine.MasterLinkDown | engine.AwaitsReplicas | engine.Yielding
-	if e.Conditions.Any(incomplete) || r.isRebuilding() {
-		return
-	}
-	var tolerance int64
-	if r.wasMissing { // a new replica of a full cache may never be below the limit
-		tolerance = int64(e.Cfg.Maxmemory / 20)
-	}
-	excess := e.MemoryOverLimit()
-	if excess <= tolerance {
-		e.Lifecycle.LimitUnconfirmed.Store(false)
-	} else if !r.hasWarned {
-		r.hasWarned = true
-		e.Log.Warningf("WARNING: The data exceeds a new maxmemory by %.2f Mb. As a master, this server evicts no keys "+
-			"and refuses writes until the data fits. Raise the limit, or confirm it with CONFIG SET maxmemory %d.",
-			float64(excess)/(1<<20), e.Cfg.Maxmemory)
-	}
-}
-
 func (r *limitRecord) read() (limit uint64, err error) {
 	const maxSize = 64
-	f, err := r.engine.FS.OpenFile(r.path, os.O_RDONLY, 0)
+	f, err := r.persist.engine.FS.OpenFile(r.path, os.O_RDONLY, 0)
 	if err != nil {
 		return 0, err
 	}
 	defer f.Close() //nolint:errcheck // the file is only read
-	_, err = fmt.Fscanf(io.LimitReader(f, maxSize), limitFormat, &limit)
-	return limit, err
+	if _, err := fmt.Fscanf(io.LimitReader(f, maxSize), limitFormat, &limit); err != nil {
+		return 0, err
+	}
+	return limit, nil
 }
 
 func (r *limitRecord) write(content string) error {
-	f, err := r.engine.FS.OpenFile(r.path, os.O_RDWR|os.O_CREATE, 0o644)
+	disk := r.persist.engine.FS
+	f, err := disk.OpenFile(r.path, os.O_RDWR|os.O_CREATE, 0o644)
 	if err != nil {
 		return err
 	}
-	return errors.Join(fsys.Overwrite(f, []byte(content)), f.Close(), r.engine.FS.SyncDir(filepath.Dir(r.path)))
+	return errors.Join(fsys.Overwrite(f, []byte(content)), f.Close(), disk.SyncDir(filepath.Dir(r.path)))
 }

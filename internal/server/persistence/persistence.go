@@ -42,6 +42,7 @@ type Persistence struct {
 
 	kept    keptCopies
 	restart replication.Restart // see Restart
+	limit   *limitRecord        // nil without maxmemory-shrink-protection
 
 	loaded   snapshot.Loaded
 	Load     atomic.Pointer[Loading] // nil unless data is being loaded

@@ -35,7 +35,7 @@ include /secrets/auth.conf
 {{- $_ := set $defaults "save" "" }}
 {{- else }}
 {{- $_ := set $defaults "appendonly" "yes" }}
-{{- $_ := set $defaults "maxmemory-load-eviction" "no" }}
+{{- $_ := set $defaults "maxmemory-shrink-protection" "yes" }}
 {{- end }}
 {{- if eq .Values.mode "cluster" }}
 {{- $_ := set $defaults "cluster-node-timeout" 5000 }}
