@@ -91,7 +91,7 @@ func TestReplicaOfFullCacheServes(t *testing.T) {
 	wantReply(t, n, "SET k v", "OK")
 }
 
-func TestLowerLimitLeavesRoomForBacklog(t *testing.T) {
+func TestLowerLimitCountsFullBacklog(t *testing.T) {
 	t.Parallel()
 	n := startRaisedCache(t)
 	wantReply(t, n, "SETRANGE big 6500000 x", "6500001")

@@ -51,7 +51,7 @@ func TestAgreedMaster(t *testing.T) {
 }
 
 // An upgrade removes Sentinels before it restarts the master, which still lists them.
-func TestHandoverAfterSentinelsWereRemoved(t *testing.T) {
+func TestSwitchoverAfterSentinelsWereRemoved(t *testing.T) {
 	r := replicated{pod: newVolume(t)}
 	r.self, _ = fakeServer(t, "role:master connected_slaves:1")
 	host, port := split(r.self)
