@@ -29,7 +29,8 @@ func TestDamagedHyperLogLogs(t *testing.T) {
 		pair[real].Must(t, "DEL", "sound")
 		element := fmt.Sprint(rng.Uint32())
 		for _, commands := range [][][]string{
-			{{"PFADD", "k", element}, {"GET", "k"}, {"PFCOUNT", "k"}},
+			// Redis may write the last byte of a run behind the string, and read it from there. A copy lacks that byte.
+			{{"PFADD", "k", element}, {"GET", "k"}, {"COPY", "k", "other", "REPLACE"}, {"PFCOUNT", "other"}},
 			{{"PFCOUNT", "k"}, {"GET", "k"}},
 			{{"PFCOUNT", "k", "other"}, {"PFMERGE", "other", "k"}, {"GET", "other"}},
 			{{"PFMERGE", "k", "other"}, {"GET", "k"}},
