@@ -183,7 +183,7 @@ func (s *Sentinel) isEligible(m *master, r *instance) bool {
 		linkDown += s.now - m.downSince
 	}
 	return !r.down && !r.link.broken && s.now-r.link.lastAvailable <= 5*s.timing[pingPeriod] &&
-		r.report.allowsPromotion() && s.now-r.infoAt <= infoAge && r.report.linkDownMs <= linkDown
+		r.report.allowsPromotion(&m.report) && s.now-r.infoAt <= infoAge && r.report.linkDownMs <= linkDown
 }
 
 // maxInfoAge returns for how many ms a replica's INFO counts while its master is down.
@@ -208,7 +208,7 @@ func (s *Sentinel) promote(m *master) {
 	case p.link.broken || p.infoAt < p.link.commandsSince: // it may have restarted since its last INFO
 		s.abortIfLate(m)
 		return
-	case !p.report.allowsPromotion():
+	case !p.report.allowsPromotion(&m.report):
 		p.promoted, m.failover.promoted = false, nil
 		s.setFailoverState(m, selectReplica)
 		return

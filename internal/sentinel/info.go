@@ -14,13 +14,16 @@ type report struct {
 	replicas []hostPort // masters only
 	failover string     // master_failover_state; "" if the server has no FAILOVER command
 
+	replID        string
+	prevReplID    string // of the history that replID continues; all zeros if there is none
+	rollbackState string // "" for Redis and Valkey
+
 	// The remaining fields apply to replicas only.
 	masterHost string
 	masterPort int
 	linkUp     bool
 	linkDownMs int64 // -1000 if the link has not been up since the replica started
 	priority   int   // lower is better; 0 means never promote
-	restarted  bool  // it has started as a master, and may have lost data in that
 	offset     uint64
 	announced  bool // whether SENTINEL REPLICAS lists the replica (replica-announced)
 }
@@ -39,9 +42,15 @@ const noSwitchover = "no-failover"
 // refuses REPLICAOF.
 func (r *report) inSwitchover() bool { return r.failover != "" && r.failover != noSwitchover }
 
-// allowsPromotion reports whether the server may become the master. A former master is listed as a replica before it
-// has been made one, and reports no priority until then.
-func (r *report) allowsPromotion() bool { return r.priority != 0 && !r.restarted }
+// allowsPromotion reports whether the server may replace a master. A former master is listed as a replica before it
+// has been made one, and reports no priority until then. It may have lost data in a restart, or have started over.
+func (r *report) allowsPromotion(master *report) bool {
+	if r.rollbackState == "" { // Redis also begins a new history when it has loaded an append-only file
+		return r.priority != 0
+	}
+	startedOver := r.role == masterKind && strings.Trim(r.prevReplID, "0") == "" && r.replID != master.prevReplID
+	return r.priority != 0 && r.rollbackState == "settled" && !startedOver
+}
 
 // withInfo returns a copy of r that is updated from the output of INFO. Replica fields that are missing from the output
 // keep their values.
@@ -50,7 +59,7 @@ func (r report) withInfo(info string) report {
 	r.replicas = nil
 	r.failover = ""
 	r.linkDownMs = 0
-	var rollbackState, streamOffset string
+	r.rollbackState = ""
 	for line := range strings.SplitSeq(info, "\r\n") {
 		name, value, _ := strings.Cut(line, ":")
 		switch name {
@@ -72,9 +81,11 @@ func (r report) withInfo(info string) report {
 		case "slave_repl_offset":
 			r.offset, _ = strconv.ParseUint(value, 10, 64)
 		case "repl_rollback_state":
-			rollbackState = value
-		case "master_repl_offset":
-			streamOffset = value
+			r.rollbackState = value
+		case "master_replid":
+			r.replID = value
+		case "master_replid2":
+			r.prevReplID = value
 		case "replica_announced":
 			r.announced = value != "0"
 		case "master_failover_state":
@@ -88,9 +99,6 @@ func (r report) withInfo(info string) report {
 			}
 		}
 	}
-	// Redis reports no rollback state, and may have data at offset 0.
-	lacksHistory := r.role == masterKind && streamOffset == "0"
-	r.restarted = rollbackState != "" && (rollbackState != "settled" || lacksHistory)
 	return r
 }
 

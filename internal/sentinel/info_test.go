@@ -54,14 +54,16 @@ func TestBetterReplica(t *testing.T) {
 }
 
 func TestPromotionOfFormerMaster(t *testing.T) {
+	successor := report{}.withInfo("master_replid:b\r\nmaster_replid2:a")
 	for info, want := range map[string]bool{
-		"master_repl_offset:0":                                 true,
-		"master_repl_offset:0\r\nrepl_rollback_state:settled":  false,
-		"master_repl_offset:9\r\nrepl_rollback_state:settled":  true,
-		"master_repl_offset:9\r\nrepl_rollback_state:watching": false,
+		"master_replid:c\r\nmaster_replid2:00":                                true,
+		"master_replid:c\r\nmaster_replid2:00\r\nrepl_rollback_state:settled": false,
+		"master_replid:a\r\nmaster_replid2:00\r\nrepl_rollback_state:settled": true,
+		"master_replid:c\r\nmaster_replid2:a\r\nrepl_rollback_state:settled":  true,
+		"master_replid:c\r\nmaster_replid2:a\r\nrepl_rollback_state:watching": false,
 	} {
-		r := report{priority: defaultPriority}.withInfo("role:master\r\n" + info)
-		if got := r.allowsPromotion(); got != want {
+		r := report{priority: defaultPriority}.withInfo("role:master\r\nmaster_repl_offset:9\r\n" + info)
+		if got := r.allowsPromotion(&successor); got != want {
 			t.Errorf("%q: got %v, want %v", info, got, want)
 		}
 	}
