@@ -95,11 +95,38 @@ func TestLowerLimitCountsFullBacklog(t *testing.T) {
 	t.Parallel()
 	n := startRaisedCache(t)
 	wantReply(t, n, "SETRANGE big 6500000 x", "6500001")
+	replica := deploytest.StartNode(t, oracle.Ours(t), "replicaof 127.0.0.1 "+n.Port)
+	awaitInfo(t, replica, "master_link_status", "up")
+	wantReply(t, n, "SET k v", "OK")
 	restartCache(t, n)
 	oracle.Eventually(t, "the server warns", func() bool { return strings.Contains(n.LastLog(), "a new maxmemory") })
 	wantReply(t, n, "SET k v", "OK")
 	wantReply(t, n, "DEL big", "1")
 	awaitLimitRecord(t, n, "maxmemory 10000000")
+}
+
+func TestLowerLimitWithoutBacklog(t *testing.T) {
+	t.Parallel()
+	n := startRaisedCache(t)
+	wantReply(t, n, "SETRANGE big 6500000 x", "6500001")
+	restartCache(t, n)
+	awaitLimitRecord(t, n, "maxmemory 10000000")
+}
+
+// The record on the volume says nothing about a snapshot that an operator has brought.
+func TestImportedSnapshotAboveLimit(t *testing.T) {
+	t.Parallel()
+	source, n := deploytest.StartNode(t, oracle.Ours(t)), startCache(t)
+	wantReply(t, source, "SETRANGE big 12000000 x", "12000001")
+	wantReply(t, source, "SAVE", "OK")
+	n.Kill(t)
+	remove(t, n, "appendonlydir")
+	if err := os.Rename(filepath.Join(source.Dir, "dump.rdb"), filepath.Join(n.Dir, "dump.rdb")); err != nil {
+		t.Fatal(err)
+	}
+	n.Start(t, "--appendonly", "no")
+	awaitInfo(t, n, "loading", "0")
+	wantReply(t, n, "SET k v", "OOM")
 }
 
 func TestLowerLimitKeepsIndexComplete(t *testing.T) {

@@ -17,9 +17,9 @@ import (
 )
 
 // A limitRecord implements maxmemory-shrink-protection. The size of the data cannot tell whether the limit has been
-// lowered, because a full cache is often above it too. So the limit under which the data was written is recorded: in a
-// file next to the RDB file for a restart, and in every snapshot for a replica. Data without a record counts as
-// written without a limit.
+// lowered, because a full cache is often above it too. So the limit under which the data was written is recorded: in
+// every snapshot, and for the append-only file in a file of its own. Data without a record counts as written without
+// a limit.
 //
 // A lower limit evicts nothing until CONFIG SET names it, or until the complete data fits. From then on, it takes new
 // writes to reach it, and those are what maxmemory-policy is for.
@@ -27,10 +27,7 @@ type limitRecord struct {
 	persist      *Persistence
 	path         string
 	isRebuilding func() bool
-
-	// The cron uses these fields inside the gate, and others with the gate held exclusively.
-	isFromFile bool // the server is loading its own files, whose snapshot may be older than the record
-	hasWarned  bool // about data that does not fit
+	hasWarned    bool // about data that does not fit; written by the cron, or with the gate held exclusively
 
 	mu        sync.Mutex
 	saved     string // what this process has last written to the file
@@ -52,12 +49,9 @@ func (p *Persistence) WatchMemoryLimit(isRebuilding func() bool) {
 	path := filepath.Join(e.Cfg.Dir(), e.Cfg.Dbfilename+".maxmemory")
 	r := &limitRecord{persist: p, path: path, isRebuilding: isRebuilding}
 	p.limit = r
-	limit, err := r.read()
-	r.adopt(limit)
-	r.isFromFile = err == nil
+	r.adopt(r.read())
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, r.tick)
 	e.Hooks.LoadingEnded = append(e.Hooks.LoadingEnded, func() {
-		r.isFromFile = false
 		if !e.HasData() {
 			e.Lifecycle.PreviousLimit.Store(0)
 		}
@@ -67,9 +61,6 @@ func (p *Persistence) WatchMemoryLimit(isRebuilding func() bool) {
 
 // adopt notes that the data was written under a limit in bytes, or 0 for none. The gate must be held exclusively.
 func (r *limitRecord) adopt(limit uint64) {
-	if r.isFromFile {
-		return
-	}
 	e := r.persist.engine
 	previous := cmp.Or(limit, math.MaxInt64)
 	if e.Cfg.Maxmemory == 0 || e.Cfg.Maxmemory >= previous {
@@ -108,18 +99,19 @@ func (r *limitRecord) confirmIfFits() {
 	} else if !r.hasWarned {
 		r.hasWarned = true
 		e.Log.Warningf("WARNING: The data and a full replication backlog exceed a new maxmemory by %.2f Mb. As a "+
-			"master, this server refuses writes at the limit instead of evicting keys. Raise the limit, or confirm it "+
-			"with CONFIG SET maxmemory %d.", float64(excess)/(1<<20), e.Cfg.Maxmemory)
+			"master, this server refuses writes at the limit instead of evicting keys. CONFIG SET maxmemory ends "+
+			"that: %d evicts the excess, and a value well above %d keeps all keys.",
+			float64(excess)/(1<<20), e.Cfg.Maxmemory, e.Cfg.Maxmemory+uint64(excess))
 	}
 }
 
 // backlogGrowth returns by how many bytes the replication backlog can still grow. It does so even if the data does not.
 func (r *limitRecord) backlogGrowth() int64 {
-	growth := r.persist.cfg.ReplBacklogSize
-	if stream := r.persist.changes.Stream.State(); stream.Active {
-		growth -= stream.Offset - stream.First
+	stream := r.persist.changes.Stream.State()
+	if !stream.Active {
+		return 0
 	}
-	return max(growth, 0)
+	return max(r.persist.cfg.ReplBacklogSize-(stream.Offset-stream.First), 0)
 }
 
 func (r *limitRecord) save(limit uint64) {
@@ -138,17 +130,18 @@ func (r *limitRecord) save(limit uint64) {
 	r.hasFailed = err != nil
 }
 
-func (r *limitRecord) read() (limit uint64, err error) {
+// read returns the limit in the file, or 0 if there is no valid file.
+func (r *limitRecord) read() (limit uint64) {
 	const maxSize = 64
 	f, err := r.persist.engine.FS.OpenFile(r.path, os.O_RDONLY, 0)
 	if err != nil {
-		return 0, err
+		return 0
 	}
 	defer f.Close() //nolint:errcheck // the file is only read
 	if _, err := fmt.Fscanf(io.LimitReader(f, maxSize), limitFormat, &limit); err != nil {
-		return 0, err
+		return 0
 	}
-	return limit, nil
+	return limit
 }
 
 func (r *limitRecord) write(content string) error {

@@ -210,7 +210,7 @@ func (p *Persistence) loadFrom(
 		return stats, err
 	}
 	skipper.finish(state)
-	if p.limit != nil {
+	if p.limit != nil && mode != loadPreamble { // the commands after a preamble may have run under another limit
 		exclusively(liveWorker, func() { p.limit.adopt(state.savedLimit) })
 	}
 	if stats.Empty != 0 {
