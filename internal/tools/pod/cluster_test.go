@@ -137,3 +137,13 @@ func TestCapacityForRemovedShards(t *testing.T) {
 		}
 	}
 }
+
+func TestLowerLimitCountsFullBacklog(t *testing.T) {
+	p := &pod{maxmemory: 60, backlog: 20}
+	for active, fits := range map[string]bool{"0": true, "1": false} {
+		info := fields{"used_memory": "50", "repl_backlog_active": active, "repl_backlog_histlen": "5"}
+		if err := p.checkCapacity([]fields{info}, 0); (err == nil) != fits {
+			t.Errorf("%v: got %v", info, err)
+		}
+	}
+}

@@ -50,6 +50,7 @@ type pod struct {
 	dir        string
 	configDir  string
 	maxmemory  int
+	backlog    int
 	mayEvict   bool
 	retire     string
 	timeout    time.Duration
@@ -86,6 +87,7 @@ func (p *pod) defineFlags(f *pflag.FlagSet) {
 	f.BoolVar(&p.hasShards, "shards", false, "the servers form a cluster")
 	f.BoolVar(&p.mayEvict, "allow-eviction", false, "move slots even to shards that must evict keys for them")
 	f.IntVar(&p.maxmemory, "maxmemory", 0, "the `BYTES` to which this revision limits each server, or 0")
+	f.IntVar(&p.backlog, "backlog", 0, "the `BYTES` of each server's replication backlog in this revision")
 	f.StringVar(&p.service, "service", "", "the `HOST` of the headless service, which lists the pods that exist")
 	f.StringVar(&p.dir, "dir", "/data", "the server's `DIRECTORY`")
 	f.StringVar(&p.configDir, "config", "/config", "the `DIRECTORY` with the files layout and diagnostic")

@@ -113,6 +113,9 @@ func (r *replicated) leave(waited time.Duration) error {
 		return errors.New("handing the master role over")
 	}
 	for _, o := range opinions {
+		if _, err = r.client.call(o.sentinel, "SENTINEL", "CKQUORUM", r.masterName); err != nil {
+			continue
+		}
 		if _, err = r.client.call(o.sentinel, "SENTINEL", "FAILOVER", r.masterName, "COORDINATED"); err == nil {
 			return errors.New("handing the master role over")
 		}

@@ -56,18 +56,22 @@ func TestSwitchoverAfterSentinelsWereRemoved(t *testing.T) {
 	r.self, _ = fakeServer(t, "role:master connected_slaves:1")
 	host, port := split(r.self)
 	var asked atomic.Bool
-	survivor := serveReplies(t, func(command resp.Value) string {
-		switch command.Elems[1].Str {
-		case "GET-MASTER-ADDR-BY-NAME":
-			return fmt.Sprintf("*2\r\n+%s\r\n+%s\r\n", host, port)
-		case "FAILOVER":
-			asked.Store(true)
-		}
-		return "*0\r\n"
-	})
-	r.sentinels = []string{survivor, "127.0.0.1:1", "127.0.0.1:2"}
+	r.sentinels = []string{"127.0.0.1:1", "127.0.0.1:2"}
+	for _, quorum := range []string{"-NOQUORUM", "+OK"} { // the first one also has the old list
+		r.sentinels = append(r.sentinels, serveReplies(t, func(command resp.Value) string {
+			switch command.Elems[1].Str {
+			case "GET-MASTER-ADDR-BY-NAME":
+				return fmt.Sprintf("*2\r\n+%s\r\n+%s\r\n", host, port)
+			case "CKQUORUM":
+				return quorum + "\r\n"
+			case "FAILOVER":
+				asked.Store(quorum == "+OK")
+			}
+			return "*0\r\n"
+		}))
+	}
 	if err := r.leave(time.Minute); !asked.Load() {
-		t.Errorf("the master has not asked for a failover: %v", err)
+		t.Errorf("the master has not asked the Sentinel that can win: %v", err)
 	}
 }
 

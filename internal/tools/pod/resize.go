@@ -46,7 +46,7 @@ func shrink(p *pod, _ []string) error {
 // maxmemory-shrink-protection, or in a group by applyItems.
 func (r *resizer) checkLowerLimit() error {
 	infos := askAll(r.servers, func(addr string) (fields, error) {
-		info, err := r.client.info(addr, "memory")
+		info, err := r.client.info(addr, "memory", "replication")
 		if err != nil {
 			r.log.Warn("cannot compare the server's data with the new maxmemory", "server", addr, "error", err)
 		}
@@ -249,6 +249,9 @@ func (r *resizer) checkRemainingShards(nodes, surplus []*remote.Node) error {
 func (p *pod) checkCapacity(shards []fields, moving int) error {
 	for _, info := range shards {
 		needed := number(info["used_memory"]) - number(info["mem_not_counted_for_evict"]) + moving/len(shards)
+		if info["repl_backlog_active"] == "1" { // as a server does before it accepts a lower limit
+			needed += max(p.backlog-number(info["repl_backlog_histlen"]), 0)
+		}
 		limit := number(info["maxmemory"])
 		switch {
 		case p.mayEvict:

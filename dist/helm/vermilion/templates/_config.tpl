@@ -24,13 +24,7 @@ metrics-bind ""
 dir /data
 include /secrets/auth.conf
 {{- $maxmemory := include "vermilion.maxmemory" . }}
-{{- /* The backlog counts against maxmemory, so it must leave room for keys. */}}
-{{- $bytes := include "vermilion.configBytes" (list . "maxmemory" $maxmemory) | int64 }}
-{{- $backlog := div $bytes 20 | max (mul 10 1024 1024) }}
-{{- if $bytes }}
-{{- $backlog = div $bytes 4 | min $backlog | max 16384 }}
-{{- end }}
-{{- $defaults := dict "maxmemory" $maxmemory "repl-backlog-size" $backlog }}
+{{- $defaults := dict "maxmemory" $maxmemory "repl-backlog-size" (include "vermilion.backlog" .) }}
 {{- if eq .Values.mode "durable" }}
 {{- $_ := set $defaults "save" "" }}
 {{- else }}
@@ -83,4 +77,14 @@ mode={{ .Values.mode }}
 {{- range $name, $value := pick (.Values.config | default (dict)) "appenddirname" "appendfilename" "dbfilename"
   "cluster-config-file" }} config.{{ $name }}={{ $value }}{{ end }}
 {{- if ne .Values.mode "standalone" }} node-password=${NODE_PASSWORD}{{ end }}
+{{- end }}
+
+{{/* The default of repl-backlog-size. The backlog counts against maxmemory, so it must leave room for keys. */}}
+{{- define "vermilion.backlog" -}}
+{{- $bytes := include "vermilion.configBytes" (list . "maxmemory" (include "vermilion.maxmemory" .)) | int64 }}
+{{- $backlog := div $bytes 20 | max (mul 10 1024 1024) }}
+{{- if $bytes }}
+{{- $backlog = div $bytes 4 | min $backlog | max 16384 }}
+{{- end }}
+{{- $backlog }}
 {{- end }}

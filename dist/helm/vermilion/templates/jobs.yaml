@@ -1,5 +1,6 @@
 {{- /* Every revision has these jobs, because a rollback runs the hooks of the revision to which it returns. */}}
-{{- $shrink := list "redis-pod" "shrink" (include "vermilion.maxmemoryOption" .) }}
+{{- $backlog := include "vermilion.configBytes" (list . "repl-backlog-size" (include "vermilion.backlog" .)) }}
+{{- $shrink := list "redis-pod" "shrink" (include "vermilion.maxmemoryOption" .) (print "--backlog=" $backlog) }}
 {{- $shrink = concat $shrink (include "vermilion.revisionOptions" . | fromJsonArray) | toJson }}
 {{ include "vermilion.hook" (list . "shrink" "pre-upgrade,pre-rollback" $shrink) }}
 {{- if eq .Values.mode "durable" }}
