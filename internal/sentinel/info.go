@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -14,9 +15,8 @@ type report struct {
 	replicas []hostPort // masters only
 	failover string     // master_failover_state; "" if the server has no FAILOVER command
 
-	replID        string
-	prevReplID    string // of the history that replID continues; all zeros if there is none
-	rollbackState string // "" for Redis and Valkey
+	timelines     []string // the replication IDs under which the data was written; see replication.Lineage
+	rollbackState string   // "" for Redis and Valkey
 
 	// The remaining fields apply to replicas only.
 	masterHost string
@@ -45,11 +45,17 @@ func (r *report) inSwitchover() bool { return r.failover != "" && r.failover != 
 // allowsPromotion reports whether the server may replace a master. A former master is listed as a replica before it
 // has been made one, and reports no priority until then. It may have lost data in a restart, or have started over.
 func (r *report) allowsPromotion(master *report) bool {
-	if r.rollbackState == "" { // Redis also begins a new history when it has loaded an append-only file
+	if r.rollbackState == "" {
 		return r.priority != 0
 	}
-	startedOver := r.role == masterKind && strings.Trim(r.prevReplID, "0") == "" && r.replID != master.prevReplID
-	return r.priority != 0 && r.rollbackState == "settled" && !startedOver
+	return r.priority != 0 && r.rollbackState == "settled" && (r.role != masterKind || r.mayShareHistory(master))
+}
+
+// mayShareHistory reports whether the server has replicated data that is not known to be unrelated to the master's.
+func (r *report) mayShareHistory(master *report) bool {
+	return slices.ContainsFunc(r.timelines, func(id string) bool {
+		return len(master.timelines) == 0 || slices.Contains(master.timelines, id)
+	})
 }
 
 // withInfo returns a copy of r that is updated from the output of INFO. Replica fields that are missing from the output
@@ -60,6 +66,7 @@ func (r report) withInfo(info string) report {
 	r.failover = ""
 	r.linkDownMs = 0
 	r.rollbackState = ""
+	r.timelines = nil
 	for line := range strings.SplitSeq(info, "\r\n") {
 		name, value, _ := strings.Cut(line, ":")
 		switch name {
@@ -82,10 +89,8 @@ func (r report) withInfo(info string) report {
 			r.offset, _ = strconv.ParseUint(value, 10, 64)
 		case "repl_rollback_state":
 			r.rollbackState = value
-		case "master_replid":
-			r.replID = value
-		case "master_replid2":
-			r.prevReplID = value
+		case "repl_timelines":
+			r.timelines = strings.Fields(value)
 		case "replica_announced":
 			r.announced = value != "0"
 		case "master_failover_state":

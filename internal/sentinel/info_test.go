@@ -54,15 +54,15 @@ func TestBetterReplica(t *testing.T) {
 }
 
 func TestPromotionOfFormerMaster(t *testing.T) {
-	successor := report{}.withInfo("master_replid:b\r\nmaster_replid2:a")
+	successor := report{}.withInfo("repl_timelines:a b")
 	for info, want := range map[string]bool{
-		"master_replid:c\r\nmaster_replid2:00":                                true,
-		"master_replid:c\r\nmaster_replid2:00\r\nrepl_rollback_state:settled": false,
-		"master_replid:a\r\nmaster_replid2:00\r\nrepl_rollback_state:settled": true,
-		"master_replid:c\r\nmaster_replid2:a\r\nrepl_rollback_state:settled":  true,
-		"master_replid:c\r\nmaster_replid2:a\r\nrepl_rollback_state:watching": false,
+		"": true, // Redis
+		"repl_timelines:\r\nrepl_rollback_state:settled":     false,
+		"repl_timelines:c\r\nrepl_rollback_state:settled":    false,
+		"repl_timelines:a c\r\nrepl_rollback_state:settled":  true,
+		"repl_timelines:a c\r\nrepl_rollback_state:watching": false,
 	} {
-		r := report{priority: defaultPriority}.withInfo("role:master\r\nmaster_repl_offset:9\r\n" + info)
+		r := report{priority: defaultPriority}.withInfo("role:master\r\n" + info)
 		if got := r.allowsPromotion(&successor); got != want {
 			t.Errorf("%q: got %v, want %v", info, got, want)
 		}

@@ -3,6 +3,7 @@ package master
 import (
 	"fmt"
 	"strconv"
+	"strings"
 	"time"
 
 	"vermilion/internal/config"
@@ -101,5 +102,12 @@ func (m *Master) InfoStream(i *infotext.Writer) {
 	i.Num("repl_backlog_first_byte_offset", first)
 	i.Num("repl_backlog_histlen", length)
 	i.Word("repl_rollback_state", m.guard.State().String())
+	var ids []string
+	for _, timeline := range m.changes.Stream.Timelines() {
+		ids = append(ids, timeline.ID)
+	}
+	if ids != nil {
+		i.Word("repl_timelines", strings.Join(ids, " "))
+	}
 	m.persist.InfoKeptCopies(i)
 }
