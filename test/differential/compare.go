@@ -143,7 +143,7 @@ func names(r oracle.Reply) []string {
 			continue
 		}
 		if name, _, ok := strings.Cut(line, ":"); ok && !strings.Contains(name, "=") {
-			if !slices.Contains(extraInfoFields, name) {
+			if !slices.Contains(extraInfoFields, name) && name != "repl_timelines" { // only once data was replicated
 				list = append(list, name)
 			}
 			continue
@@ -159,7 +159,7 @@ func names(r oracle.Reply) []string {
 // extraInfoFields lists the INFO fields that only Vermilion has; see TestDiffExtraInfoFields.
 var extraInfoFields = strings.Fields(`
 	vermilion_version connected_backups
-	repl_rollback_state repl_timelines repl_kept_copies repl_kept_copies_bytes
+	repl_rollback_state repl_kept_copies repl_kept_copies_bytes
 	compressed_values compressed_values_plain_bytes compressed_values_bytes compression_saved_bytes
 	compression_dictionaries compression_dictionary_bytes
 	total_compressions total_decompressions compression_cpu_milliseconds decompression_cpu_milliseconds
