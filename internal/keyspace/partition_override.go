@@ -173,23 +173,34 @@ func (s *Space) moveName(w *Worker, k Key, partition int) {
 			other.Hash = moved.Hash
 		}
 	}
+	s.updateWaiterKeys(updateHash)
+	for i := range w.Ready {
+		updateHash(&w.Ready[i].Key)
+	}
+}
+
+// updateWaiterKeys calls update for every key of every waiter, and recomputes the sets of stripes of those keys.
+func (s *Space) updateWaiterKeys(update func(*Key)) {
+	updated := map[*Waiter]bool{} // a waiter is in as many queues as it has keys
 	for _, st := range s.stripes {
 		if len(st.waiting) == 0 { // cheaper than starting a map iteration
 			continue
 		}
 		for _, l := range st.waiting {
 			for _, waiter := range l.queue {
+				if updated[waiter] {
+					continue
+				}
+				updated[waiter] = true
 				for _, keys := range [...][]Key{waiter.Keys, waiter.ExtraKeys} {
 					for i := range keys {
-						updateHash(&keys[i])
+						update(&keys[i])
 					}
 				}
+				waiter.stripes = s.waiterStripes(waiter)
 			}
-			s.summarize(l)
+			l.summarize()
 		}
-	}
-	for i := range w.Ready {
-		updateHash(&w.Ready[i].Key)
 	}
 }
 

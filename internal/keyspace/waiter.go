@@ -26,6 +26,8 @@ type Waiter struct {
 	// waiter was served; if so, the waiter is removed from all queues.
 	Serve func(waiter *Waiter, w *Worker, k Key) bool
 	Owner any // arbitrary data for Serve, so that Serve need not be a closure
+
+	stripes [maxStripes / 64]uint64 // bit set of the stripes of Keys and ExtraKeys
 }
 
 // waitList is the FIFO queue of the waiters for one key name, across all databases.
@@ -42,7 +44,8 @@ type waitList struct {
 	mixedExtraKeys bool                    // the waiters do not all have the same ExtraKeys
 	departed       int                     // number of waiters removed since the summary was computed
 
-	visited bool // the list is in Worker.visitedLists
+	visited    bool // the list is in Worker.visitedLists
+	readyIndex int  // where signal last put the key in a Worker.Ready; that element may have been replaced since
 }
 
 // Limits on the empty wait lists that a stripe keeps for reuse.
@@ -68,6 +71,7 @@ func WaitBytes(k Key) int64 {
 // AddWaiter appends a waiter to the queues of its keys, whose stripes must be locked. The key names must stay valid
 // until the waiter is removed.
 func (s *Space) AddWaiter(w *Worker, waiter *Waiter) {
+	waiter.stripes = s.waiterStripes(waiter)
 	for _, k := range waiter.Keys {
 		st := waiter.DB.stripeOf(k)
 		if invariants.Enabled {
@@ -84,7 +88,7 @@ func (s *Space) AddWaiter(w *Worker, waiter *Waiter) {
 			l.key = Key{name, k.Hash}
 			l.queue = l.backing[:0]
 			l.deleteWaiters = 0
-			s.summarize(l)
+			l.summarize()
 			st.addWaiting(l)
 		}
 		if n := len(l.queue); n > 0 && l.queue[n-1] == waiter {
@@ -97,26 +101,34 @@ func (s *Space) AddWaiter(w *Worker, waiter *Waiter) {
 		if waiter.WakeOnDelete {
 			l.deleteWaiters++
 		}
-		s.addToSummary(l, waiter)
+		l.addToSummary(waiter)
 	}
 }
 
+// waiterStripes returns the bit set of the stripes of a waiter's Keys and ExtraKeys.
+func (s *Space) waiterStripes(waiter *Waiter) (set [maxStripes / 64]uint64) {
+	for _, keys := range [...][]Key{waiter.Keys, waiter.ExtraKeys} {
+		for _, k := range keys {
+			i := s.StripeOf(k)
+			set[i/64] |= 1 << (i % 64)
+		}
+	}
+	return set
+}
+
 // summarize recomputes the summary of l from its queue.
-func (s *Space) summarize(l *waitList) {
+func (l *waitList) summarize() {
 	clear(l.stripes[:])
 	l.mixedExtraKeys, l.departed = false, 0
 	for _, waiter := range l.queue {
-		s.addToSummary(l, waiter)
+		l.addToSummary(waiter)
 	}
 }
 
 // addToSummary updates the summary of l for a waiter in its queue.
-func (s *Space) addToSummary(l *waitList, waiter *Waiter) {
-	for _, keys := range [...][]Key{waiter.Keys, waiter.ExtraKeys} {
-		for _, k := range keys {
-			i := s.StripeOf(k)
-			l.stripes[i/64] |= 1 << (i % 64)
-		}
+func (l *waitList) addToSummary(waiter *Waiter) {
+	for word := range l.stripes {
+		l.stripes[word] |= waiter.stripes[word]
 	}
 	sameName := func(a, b Key) bool { return bytes.Equal(a.Name, b.Name) }
 	if !slices.EqualFunc(waiter.ExtraKeys, l.queue[0].ExtraKeys, sameName) {
@@ -145,7 +157,7 @@ func (s *Space) RemoveWaiter(w *Worker, waiter *Waiter) {
 		case l.remove(waiter):
 			st.removeWaiting(l)
 		case l.departed > len(l.queue): // recomputing this rarely costs amortized constant time per removal
-			s.summarize(l)
+			l.summarize()
 		}
 	}
 }
@@ -204,11 +216,13 @@ func (db *DB) signal(w *Worker, st *Stripe, k Key) {
 	if l.deleteWaiters == 0 && (e.IsNil() || !l.hasWaiterFor(db, e.Type())) {
 		return
 	}
-	for _, r := range w.Ready[w.served:] {
-		if r.DB == db && string(r.Key.Name) == string(k.Name) {
+	// This misses a duplicate if the name was signaled in another database in between. Serving a key twice is harmless.
+	if i := l.readyIndex; i >= w.served && i < len(w.Ready) {
+		if r := w.Ready[i]; r.DB == db && string(r.Key.Name) == string(k.Name) {
 			return
 		}
 	}
+	l.readyIndex = len(w.Ready)
 	ready := ReadyKey{db, l.key}
 	if e.IsNil() { // Copy the name, because other workers may serve the waiters and reuse l before LockAndServe runs.
 		ready.Key = k.Clone()
