@@ -15,6 +15,7 @@ type report struct {
 	replicas []hostPort // masters only
 	failover string     // master_failover_state; "" if the server has no FAILOVER command
 
+	replicationID string   // master_replid
 	timelines     []string // the replication IDs under which the data was written; see replication.Lineage
 	rollbackState string   // "" for Redis and Valkey
 
@@ -42,19 +43,23 @@ const noSwitchover = "no-failover"
 // refuses REPLICAOF.
 func (r *report) inSwitchover() bool { return r.failover != "" && r.failover != noSwitchover }
 
-// allowsPromotion reports whether the server may replace a master. A former master is listed as a replica before it
-// has been made one, and reports no priority until then. It may have lost data in a restart, or have started over.
-func (r *report) allowsPromotion(master *report) bool {
-	if r.rollbackState == "" {
-		return r.priority != 0
-	}
-	return r.priority != 0 && r.rollbackState == "settled" && (r.role != masterKind || r.mayShareHistory(master))
+// allowsPromotion reports whether the server considers itself fit to replace a master. A former master is listed as a
+// replica before it has been made one, and reports no priority until then. It may have lost data in a restart.
+func (r *report) allowsPromotion() bool {
+	return r.priority != 0 && (r.rollbackState == "" || r.rollbackState == "settled")
 }
 
-// mayShareHistory reports whether the server has replicated data that is not known to be unrelated to the master's.
-func (r *report) mayShareHistory(master *report) bool {
-	return slices.ContainsFunc(r.timelines, func(id string) bool {
-		return len(master.timelines) == 0 || slices.Contains(master.timelines, id)
+// mayBeUnrelated reports whether there is no evidence that the data of a listed replica comes from its master. Such a
+// server may have started over, or have copied one that did. A server that follows the master checks its own data, and
+// reports the result as its priority. Any other must share a timeline with the master. Redis and Valkey report no
+// timelines, and are trusted as their own Sentinel would trust them.
+func (s *Sentinel) mayBeUnrelated(i *instance) bool {
+	r, m := &i.report, i.master
+	if r.rollbackState == "" || r.role == replicaKind && s.matchesAddr(m.addr, r.masterHost, r.masterPort) {
+		return false
+	}
+	return !slices.ContainsFunc(r.timelines, func(id string) bool {
+		return id == m.report.replicationID || slices.Contains(m.report.timelines, id)
 	})
 }
 
@@ -89,6 +94,8 @@ func (r report) withInfo(info string) report {
 			r.offset, _ = strconv.ParseUint(value, 10, 64)
 		case "repl_rollback_state":
 			r.rollbackState = value
+		case "master_replid":
+			r.replicationID = value
 		case "repl_timelines":
 			r.timelines = strings.Fields(value)
 		case "replica_announced":

@@ -53,18 +53,41 @@ func TestBetterReplica(t *testing.T) {
 	}
 }
 
-func TestPromotionOfFormerMaster(t *testing.T) {
-	successor := report{}.withInfo("repl_timelines:a b")
-	for info, want := range map[string]bool{
-		"": true, // Redis
-		"repl_timelines:\r\nrepl_rollback_state:settled":     false,
-		"repl_timelines:c\r\nrepl_rollback_state:settled":    false,
-		"repl_timelines:a c\r\nrepl_rollback_state:settled":  true,
-		"repl_timelines:a c\r\nrepl_rollback_state:watching": false,
+func TestPromotionNeedsEvidence(t *testing.T) {
+	const (
+		known     = "repl_timelines:a b"
+		settled   = "repl_rollback_state:settled\r\n"
+		former    = settled + "role:master\r\n"
+		follower  = settled + "role:slave\r\nmaster_host:10.0.0.1\r\nmaster_port:6379\r\n"
+		elsewhere = settled + "role:slave\r\nmaster_host:10.0.0.9\r\nmaster_port:6379\r\n"
+	)
+	for _, test := range []struct {
+		name, master, candidate string
+		want                    bool
+	}{
+		{"Redis", known, "role:master", true},
+		{"empty former master", known, former, false},
+		{"former master that started over", known, former + "repl_timelines:c", false},
+		{"former master with data", known, former + "repl_timelines:a c", true},
+		{"unsettled former master", known, former + "repl_timelines:a\r\nrepl_rollback_state:watching", false},
+		{"former master after a restart of Sentinel", "", former + "repl_timelines:c", false},
+		{"replica after a restart of Sentinel", "", follower + "repl_timelines:a", true},
+		{"replica of a wiped master", "repl_timelines:c", follower + "repl_timelines:a", true},
+		{"replica of an unrelated server", known, elsewhere + "repl_timelines:c", false},
+		{"replica of a related server", known, elsewhere + "repl_timelines:a", true},
+		{"replica of Redis at another address", "master_replid:a", elsewhere + "repl_timelines:a", true},
 	} {
-		r := report{priority: defaultPriority}.withInfo("role:master\r\n" + info)
-		if got := r.allowsPromotion(&successor); got != want {
-			t.Errorf("%q: got %v, want %v", info, got, want)
+		s, _ := twoMasters(t)
+		m := s.masters[0]
+		r, err := s.addReplica(m, "10.0.0.2", 6379)
+		if err != nil {
+			t.Fatal(err)
+		}
+		m.report = m.report.withInfo(test.master)
+		r.report = r.report.withInfo(test.candidate)
+		r.infoAt, r.link.broken = s.now, false
+		if got := s.isEligible(m, r); got != test.want {
+			t.Errorf("%s: eligible is %v, want %v", test.name, got, test.want)
 		}
 	}
 }
