@@ -195,7 +195,8 @@ func (s *Sentinel) isEligible(m *master, r *instance) bool {
 		linkDown += s.now - m.downSince
 	}
 	return !r.down && !r.link.broken && s.now-r.link.lastAvailable <= 5*s.timing[pingPeriod] &&
-		r.report.allowsPromotion() && !s.mayBeUnrelated(r) && s.now-r.infoAt <= infoAge && r.report.linkDownMs <= linkDown
+		r.report.allowsPromotion() && !s.mayBeUnrelated(r) &&
+		s.now-r.infoAt <= infoAge && r.report.linkDownMs <= linkDown
 }
 
 // maxInfoAge returns for how many ms a replica's INFO counts while its master is down.

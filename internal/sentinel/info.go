@@ -55,7 +55,7 @@ func (r *report) allowsPromotion() bool {
 // timelines, and are trusted as their own Sentinel would trust them.
 func (s *Sentinel) mayBeUnrelated(i *instance) bool {
 	r, m := &i.report, i.master
-	if r.rollbackState == "" || r.role == replicaKind && s.matchesAddr(m.addr, r.masterHost, r.masterPort) {
+	if r.rollbackState == "" || (r.role == replicaKind && s.matchesAddr(m.addr, r.masterHost, r.masterPort)) {
 		return false
 	}
 	return !slices.ContainsFunc(r.timelines, func(id string) bool {
