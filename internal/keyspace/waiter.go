@@ -59,6 +59,8 @@ const (
 type ReadyKey struct {
 	DB  *DB
 	Key Key
+
+	previous int // the index in Worker.Ready of the same name in another database, if any
 }
 
 // WaitBytes estimates the memory that a waiter needs for one of its keys, if no other waiter has the same key. It
@@ -216,18 +218,31 @@ func (db *DB) signal(w *Worker, st *Stripe, k Key) {
 	if l.deleteWaiters == 0 && (e.IsNil() || !l.hasWaiterFor(db, e.Type())) {
 		return
 	}
-	// This misses a duplicate if the name was signaled in another database in between. Serving a key twice is harmless.
-	if i := l.readyIndex; i >= w.served && i < len(w.Ready) {
-		if r := w.Ready[i]; r.DB == db && string(r.Key.Name) == string(k.Name) {
-			return
-		}
+	if w.isReady(db, l) {
+		return
 	}
+	ready := ReadyKey{DB: db, Key: l.key, previous: l.readyIndex}
 	l.readyIndex = len(w.Ready)
-	ready := ReadyKey{db, l.key}
 	if e.IsNil() { // Copy the name, because other workers may serve the waiters and reuse l before LockAndServe runs.
 		ready.Key = k.Clone()
 	}
 	w.Ready = append(w.Ready, ready)
+}
+
+// isReady reports whether the key of l in db is among the ready keys that w has yet to serve. It follows the elements
+// with that name backwards, and stops at an index that is left over from an earlier command.
+func (w *Worker) isReady(db *DB, l *waitList) bool {
+	end := len(w.Ready)
+	for i := l.readyIndex; i >= w.served && i < end; i = w.Ready[i].previous {
+		if !bytes.Equal(w.Ready[i].Key.Name, l.key.Name) {
+			return false
+		}
+		if w.Ready[i].DB == db {
+			return true
+		}
+		end = i
+	}
+	return false
 }
 
 // Signal marks k as ready for its waiters without a change to k's value. DB.Modified does the same after a change.

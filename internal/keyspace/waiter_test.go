@@ -272,3 +272,23 @@ func TestWakeOnDelete(t *testing.T) {
 		x.expectNoWaiters(t)
 	}
 }
+
+// A second entry would serve the key's waiters ahead of their turn.
+func TestKeyIsReadyOncePerDatabase(t *testing.T) {
+	x := newWaiters(t)
+	dbs := []*DB{x.s.DB(0), x.s.DB(1)}
+	for _, x.db = range dbs {
+		x.wait("waiter", "a", "")
+	}
+	k := x.keys("a")[0]
+	on(x.w, x.db, func() {
+		for i := range 6 {
+			x.db = dbs[i%2]
+			x.make(k)
+		}
+		if len(x.w.Ready) != len(dbs) {
+			t.Errorf("%d ready keys, want %d", len(x.w.Ready), len(dbs))
+		}
+		x.w.ServeReady()
+	}, k)
+}
