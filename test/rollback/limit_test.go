@@ -152,3 +152,14 @@ func TestFullCacheServesAfterCrash(t *testing.T) {
 	restartCache(t, n)
 	wantReply(t, n, "SET k v", "OK")
 }
+
+func TestRecordDoesNotOutliveProtection(t *testing.T) {
+	t.Parallel()
+	n := startCache(t)
+	awaitLimitRecord(t, n, "maxmemory 10000000")
+	n.Kill(t)
+	n.Start(t, "--maxmemory-shrink-protection", "no", "--maxmemory", "50m")
+	awaitInfo(t, n, "loading", "0")
+	wantReply(t, n, "SETRANGE big 12000000 x", "12000001")
+	wantKeptUntilConfirmed(t, n)
+}

@@ -43,10 +43,14 @@ const (
 // reports whether the indexes of the loaded data are still growing. It must be called before the server starts.
 func (p *Persistence) WatchMemoryLimit(isRebuilding func() bool) {
 	e := p.engine
-	if !e.Cfg.MaxmemoryShrinkProtection || e.InGroup() { // only a command changes the limit of a group
+	if e.InGroup() { // only a command changes the limit of a group
 		return
 	}
 	path := filepath.Join(e.Cfg.Dir(), e.Cfg.Dbfilename+".maxmemory")
+	if !e.Cfg.MaxmemoryShrinkProtection {
+		_ = e.FS.Remove(path) // the record would go stale; usually there is none
+		return
+	}
 	r := &limitRecord{persist: p, path: path, isRebuilding: isRebuilding}
 	p.limit = r
 	r.adopt(r.read())
