@@ -154,7 +154,7 @@ func (s *Sentinel) awaitElection(m *master) {
 func (s *Sentinel) selectPromoted(m *master) {
 	r := s.bestReplica(m)
 	if r == nil {
-		s.logUnrelatedReplicas(m)
+		s.logMissingEvidence(m)
 		s.abort(m, "-failover-abort-no-good-slave")
 		return
 	}
@@ -162,17 +162,6 @@ func (s *Sentinel) selectPromoted(m *master) {
 	r.promoted, m.failover.promoted = true, r
 	s.setFailoverState(m, sendPromotion)
 	s.instanceEvent(logfile.Notice, "+failover-state-send-slaveof-noone", r)
-}
-
-// logUnrelatedReplicas tells the operator how to use a server that was passed over for lack of evidence.
-func (s *Sentinel) logUnrelatedReplicas(m *master) {
-	for _, r := range m.replicas {
-		if !r.down && s.mayBeUnrelated(r) {
-			s.env.Log(logfile.Warning, "Not promoting "+r.name+": nothing shows that it has the data of master '"+
-				m.name+"'. If the master is lost for good, send REPLICAOF NO ONE to the server with the best data, "+
-				"and SENTINEL REMOVE and SENTINEL MONITOR with its address to every Sentinel.")
-		}
-	}
 }
 
 // bestReplica returns the replica to promote, or nil if none is eligible. It prefers the lowest priority value, then
@@ -195,8 +184,7 @@ func (s *Sentinel) isEligible(m *master, r *instance) bool {
 		linkDown += s.now - m.downSince
 	}
 	return !r.down && !r.link.broken && s.now-r.link.lastAvailable <= 5*s.timing[pingPeriod] &&
-		r.report.allowsPromotion() && !s.mayBeUnrelated(r) &&
-		s.now-r.infoAt <= infoAge && r.report.linkDownMs <= linkDown
+		s.allowsPromotion(r) && s.now-r.infoAt <= infoAge && r.report.linkDownMs <= linkDown
 }
 
 // maxInfoAge returns for how many ms a replica's INFO counts while its master is down.
@@ -221,7 +209,7 @@ func (s *Sentinel) promote(m *master) {
 	case p.link.broken || p.infoAt < p.link.commandsSince: // it may have restarted since its last INFO
 		s.abortIfLate(m)
 		return
-	case !p.report.allowsPromotion() || s.mayBeUnrelated(p):
+	case !s.allowsPromotion(p):
 		p.promoted, m.failover.promoted = false, nil
 		s.setFailoverState(m, selectReplica)
 		return

@@ -1,7 +1,6 @@
 package sentinel
 
 import (
-	"slices"
 	"strconv"
 	"strings"
 
@@ -18,6 +17,7 @@ type report struct {
 	replicationID string   // master_replid
 	timelines     []string // the replication IDs under which the data was written; see replication.Lineage
 	rollbackState string   // "" for Redis and Valkey
+	replicaRunID  string   // the run ID with which the server last reported the role of a replica
 
 	// The remaining fields apply to replicas only.
 	masterHost string
@@ -42,26 +42,6 @@ const noSwitchover = "no-failover"
 // inSwitchover reports whether the server is executing FAILOVER. In that state it delays writes, including PUBLISH, and
 // refuses REPLICAOF.
 func (r *report) inSwitchover() bool { return r.failover != "" && r.failover != noSwitchover }
-
-// allowsPromotion reports whether the server considers itself fit to replace a master. A former master is listed as a
-// replica before it has been made one, and reports no priority until then. It may have lost data in a restart.
-func (r *report) allowsPromotion() bool {
-	return r.priority != 0 && (r.rollbackState == "" || r.rollbackState == "settled")
-}
-
-// mayBeUnrelated reports whether there is no evidence that the data of a listed replica comes from its master. Such a
-// server may have started over, or have copied one that did. A server that follows the master checks its own data, and
-// reports the result as its priority. Any other must share a timeline with the master. Redis and Valkey report no
-// timelines, and are trusted as their own Sentinel would trust them.
-func (s *Sentinel) mayBeUnrelated(i *instance) bool {
-	r, m := &i.report, i.master
-	if r.rollbackState == "" || (r.role == replicaKind && s.matchesAddr(m.addr, r.masterHost, r.masterPort)) {
-		return false
-	}
-	return !slices.ContainsFunc(r.timelines, func(id string) bool {
-		return id == m.report.replicationID || slices.Contains(m.report.timelines, id)
-	})
-}
 
 // withInfo returns a copy of r that is updated from the output of INFO. Replica fields that are missing from the output
 // keep their values.
@@ -154,7 +134,11 @@ func (s *Sentinel) applyInfo(i *instance, text string) {
 		}
 		i.runID = cur.runID
 	}
+	if cur.role == replicaKind {
+		i.report.replicaRunID = cur.runID
+	}
 	if i.kind == masterKind {
+		i.master.recordTimelines()
 		s.discoverReplicas(i.master, cur.replicas)
 	}
 	if !strings.EqualFold(cur.masterHost, old.masterHost) || cur.masterPort != old.masterPort {

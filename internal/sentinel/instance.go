@@ -98,6 +98,7 @@ type master struct {
 	configEpoch     uint64
 	voteUnsaved     bool // the local Sentinel's vote is not on disk yet
 	failover        failover
+	timelines       []string // the replication IDs of this master and its predecessors; see evidence.go
 }
 
 // renaming is a command that has another name on the master and its replicas; see rename-command.

@@ -192,6 +192,7 @@ func TestRedisBehavior(t *testing.T) {
 	imitateSentinel(t, shard[1])
 	crash(t, shard[0])
 	wantReply(t, shard[1], "CONFIG SET repl-rollback-protection no", "OK")
+	wantInfo(t, shard[1], "repl_rollback_state", "off") // Sentinel relies on it
 	shard[0].Start(t, "--repl-rollback-protection", "no")
 	write(t, shard[0], "k", 1)
 	wantReply(t, shard[1], "EXISTS new", "0")

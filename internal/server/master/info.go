@@ -101,7 +101,11 @@ func (m *Master) InfoStream(i *infotext.Writer) {
 	}
 	i.Num("repl_backlog_first_byte_offset", first)
 	i.Num("repl_backlog_histlen", length)
-	i.Word("repl_rollback_state", m.guard.State().String())
+	state := "off"
+	if m.cfg.ReplRollbackProtection {
+		state = m.guard.State().String()
+	}
+	i.Word("repl_rollback_state", state)
 	var ids []string
 	for _, timeline := range m.changes.Stream.Timelines() {
 		ids = append(ids, timeline.ID)

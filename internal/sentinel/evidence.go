@@ -1,0 +1,66 @@
+package sentinel
+
+import (
+	"slices"
+	"strings"
+
+	"vermilion/internal/base/logfile"
+)
+
+// Not every server in a master's list of replicas has that master's data. A former master is listed before it has been
+// made a replica, and any server may have been wiped, or have copied one that was. Promoting such a server overwrites
+// the others, so a Sentinel asks for evidence first. Redis and Valkey report none, and are trusted as their own
+// Sentinel would trust them. So is a server with repl-rollback-protection off, which is how an operator decides.
+
+// maxTimelines is the number of replication IDs that a Sentinel remembers per master.
+const maxTimelines = 256
+
+// recordTimelines remembers the replication IDs in the master's INFO. It keeps the earlier ones, because a master that
+// comes back empty must not disqualify the replicas that still have its data.
+func (m *master) recordTimelines() {
+	ids := m.report.timelines
+	if len(ids) == 0 && len(m.report.replicas) > 0 { // Redis or Valkey
+		ids = []string{m.report.replicationID}
+	}
+	for _, id := range ids[max(len(ids)-maxTimelines, 0):] {
+		if !slices.Contains(m.timelines, id) {
+			m.timelines = append(m.timelines, strings.Clone(id)) // a substring would retain all of INFO
+		}
+	}
+	m.timelines = m.timelines[max(len(m.timelines)-maxTimelines, 0):]
+}
+
+// allowsPromotion reports whether the last INFO of a listed replica allows it to replace its master.
+func (s *Sentinel) allowsPromotion(i *instance) bool {
+	return i.report.priority != 0 && !s.lacksEvidence(i)
+}
+
+// lacksEvidence reports whether nothing shows that a listed replica has its master's data.
+func (s *Sentinel) lacksEvidence(i *instance) bool {
+	r, m := &i.report, i.master
+	switch {
+	case r.rollbackState == "" || r.rollbackState == "off":
+		return false
+	case r.role != replicaKind && r.replicaRunID != r.runID:
+		// A master reports neither a priority nor the age of its data. They are known only if the same process was a
+		// replica before, as when another Sentinel has promoted it and then failed.
+		return true
+	case slices.ContainsFunc(r.timelines, func(id string) bool { return slices.Contains(m.timelines, id) }):
+		return false
+	case len(m.timelines) == 0 || m.yieldingSince != 0:
+		// This Sentinel has not seen the master's data. That leaves the check that a replica makes against its own
+		// master, whose result is its priority.
+		return !s.matchesAddr(m.addr, r.masterHost, r.masterPort)
+	}
+	return true
+}
+
+// logMissingEvidence tells the operator how to use a server that was passed over for lack of evidence.
+func (s *Sentinel) logMissingEvidence(m *master) {
+	for _, r := range m.replicas {
+		if !r.down && s.lacksEvidence(r) {
+			s.env.Log(logfile.Warning, "Not promoting "+r.name+": nothing shows that it has the data of master '"+
+				m.name+"'. To allow it, send that server CONFIG SET repl-rollback-protection no.")
+		}
+	}
+}

@@ -1,0 +1,57 @@
+package sentinel
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestPromotionNeedsEvidence(t *testing.T) {
+	// Commas separate the lines of INFO, and semicolons successive replies.
+	const (
+		known     = "repl_timelines:a b"
+		former    = "run_id:1,repl_rollback_state:settled,role:master,"
+		follower  = "run_id:1,repl_rollback_state:settled,role:slave,master_host:10.0.0.1,master_port:6379,"
+		elsewhere = follower + "master_host:10.0.0.9,"
+		related   = "repl_timelines:a"
+		unrelated = "repl_timelines:c"
+	)
+	for _, test := range []struct {
+		name, master, candidate string
+		want                    bool
+	}{
+		{"Redis", known, "role:master", true},
+		{"empty former master", known, former, false},
+		{"former master with old data", known, former + related, false},
+		{"former master after a restart of Sentinel", "", former + unrelated, false},
+		{"former master that the operator chose", known, former + "repl_rollback_state:off", true},
+		{"interrupted failover", known, follower + related + ";" + former + related, true},
+		{"replica that restarted as a master", known, follower + related + ";" + former + "run_id:2," + related, false},
+		{"replica after a restart of Sentinel", "", follower + related, true},
+		{"other replica after a restart of Sentinel", "", elsewhere + related, false},
+		{"replica of a wiped master", known + ";" + unrelated, follower + related, true},
+		{"replica to which the master yields", unrelated + ",repl_rollback_state:yielding", follower + related, true},
+		{"unrelated replica that names the master", known, follower + unrelated, false},
+		{"replica of an unrelated server", known, elsewhere + unrelated, false},
+		{"replica of a related server", known, elsewhere + related, true},
+	} {
+		s, _ := twoMasters(t)
+		s.tilt = true // record INFO without acting on it
+		m := s.masters[0]
+		r, err := s.addReplica(m, "10.0.0.2", 6379)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i, replies := range map[*instance]string{&m.instance: test.master, r: test.candidate} {
+			for info := range strings.SplitSeq(replies, ";") {
+				s.applyInfo(i, strings.ReplaceAll(info, ",", "\r\n"))
+			}
+		}
+		if m.report.rollbackState == "yielding" {
+			m.yieldingSince = 1
+		}
+		r.link.broken = false
+		if got := s.isEligible(m, r); got != test.want {
+			t.Errorf("%s: eligible is %v, want %v", test.name, got, test.want)
+		}
+	}
+}
