@@ -15,13 +15,21 @@ import (
 // maxTimelines is the number of replication IDs that a Sentinel remembers per master.
 const maxTimelines = 256
 
+// history returns the replication IDs of a master, or none if its first replica will still bring it a new one.
+func (r *report) history() []string {
+	if len(r.timelines) == 0 && len(r.replicas) > 0 { // Redis or Valkey
+		return []string{r.replicationID}
+	}
+	return r.timelines
+}
+
+// isProtected reports whether the server runs with repl-rollback-protection.
+func (r *report) isProtected() bool { return r.rollbackState != "" && r.rollbackState != "off" }
+
 // recordTimelines remembers the replication IDs in the master's INFO. It keeps the earlier ones, because a master that
 // comes back empty must not disqualify the replicas that still have its data.
 func (m *master) recordTimelines() {
-	ids := m.report.timelines
-	if len(ids) == 0 && len(m.report.replicas) > 0 { // Redis or Valkey
-		ids = []string{m.report.replicationID}
-	}
+	ids := m.report.history()
 	for _, id := range ids[max(len(ids)-maxTimelines, 0):] {
 		if !slices.Contains(m.timelines, id) {
 			m.timelines = append(m.timelines, strings.Clone(id)) // a substring would retain all of INFO
@@ -39,7 +47,7 @@ func (s *Sentinel) allowsPromotion(i *instance) bool {
 func (s *Sentinel) lacksEvidence(i *instance) bool {
 	r, m := &i.report, i.master
 	switch {
-	case r.rollbackState == "" || r.rollbackState == "off":
+	case !r.isProtected():
 		return false
 	case r.role != replicaKind && r.replicaRunID != r.runID:
 		// A master reports neither a priority nor the age of its data. They are known only if the same process was a
@@ -47,12 +55,19 @@ func (s *Sentinel) lacksEvidence(i *instance) bool {
 		return true
 	case slices.ContainsFunc(r.timelines, func(id string) bool { return slices.Contains(m.timelines, id) }):
 		return false
-	case len(m.timelines) == 0 || m.yieldingSince != 0:
-		// This Sentinel has not seen the master's data. That leaves the check that a replica makes against its own
-		// master, whose result is its priority.
+	case len(m.report.history()) == 0 || m.yieldingSince != 0:
+		// This Sentinel does not know the master's history. That leaves the check that a replica makes against
+		// its own master, whose result is its priority.
 		return !s.matchesAddr(m.addr, r.masterHost, r.masterPort)
 	}
 	return true
+}
+
+// followsOtherServer reports whether a listed replica follows another server than its master. It may then be on an
+// abandoned timeline, where neither its offset nor its working link says how current it is.
+func (s *Sentinel) followsOtherServer(i *instance) bool {
+	r := &i.report
+	return r.isProtected() && r.role == replicaKind && !s.matchesAddr(i.master.addr, r.masterHost, r.masterPort)
 }
 
 // logMissingEvidence tells the operator how to use a server that was passed over for lack of evidence.

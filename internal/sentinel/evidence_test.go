@@ -30,6 +30,7 @@ func TestPromotionNeedsEvidence(t *testing.T) {
 		{"other replica after a restart of Sentinel", "", elsewhere + related, false},
 		{"replica of a wiped master", known + ";" + unrelated, follower + related, true},
 		{"replica to which the master yields", unrelated + ",repl_rollback_state:yielding", follower + related, true},
+		{"first replica since the last INFO", known + ";role:master", follower + unrelated, true},
 		{"unrelated replica that names the master", known, follower + unrelated, false},
 		{"replica of an unrelated server", known, elsewhere + unrelated, false},
 		{"replica of a related server", known, elsewhere + related, true},
@@ -53,5 +54,29 @@ func TestPromotionNeedsEvidence(t *testing.T) {
 		if got := s.isEligible(m, r); got != test.want {
 			t.Errorf("%s: eligible is %v, want %v", test.name, got, test.want)
 		}
+	}
+}
+
+func TestReplicaOfFormerMasterComesLast(t *testing.T) {
+	s, _ := twoMasters(t)
+	s.tilt = true
+	m := s.masters[0]
+	s.applyInfo(&m.instance, "repl_timelines:a b")
+	add := func(host, info string) *instance {
+		r, err := s.addReplica(m, host, 6379)
+		if err != nil {
+			t.Fatal(err)
+		}
+		s.applyInfo(r, "role:slave\r\nrepl_rollback_state:settled\r\nmaster_port:6379\r\n"+info)
+		r.link.broken = false
+		return r
+	}
+	stale := add("10.0.0.2", "master_host:10.0.0.9\r\nrepl_timelines:a\r\nslave_repl_offset:900")
+	if s.bestReplica(m) != stale {
+		t.Error("the only candidate was passed over")
+	}
+	current := add("10.0.0.4", "master_host:10.0.0.1\r\nrepl_timelines:a b\r\nslave_priority:200")
+	if s.bestReplica(m) != current {
+		t.Error("the master's own replica was passed over")
 	}
 }

@@ -165,10 +165,18 @@ func (s *Sentinel) selectPromoted(m *master) {
 }
 
 // bestReplica returns the replica to promote, or nil if none is eligible. It prefers the lowest priority value, then
-// the highest replication offset, then the smallest run ID.
+// the highest replication offset, then the smallest run ID. Replicas of other servers come last.
 func (s *Sentinel) bestReplica(m *master) (best *instance) {
 	for _, r := range m.replicas {
-		if s.isEligible(m, r) && (best == nil || isBetterReplica(r, best)) {
+		switch {
+		case !s.isEligible(m, r):
+		case best == nil:
+			best = r
+		case s.followsOtherServer(r) != s.followsOtherServer(best):
+			if s.followsOtherServer(best) {
+				best = r
+			}
+		case isBetterReplica(r, best):
 			best = r
 		}
 	}
