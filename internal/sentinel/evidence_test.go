@@ -3,6 +3,7 @@ package sentinel
 import (
 	"strings"
 	"testing"
+	"time"
 )
 
 func TestPromotionNeedsEvidence(t *testing.T) {
@@ -79,4 +80,15 @@ func TestReplicaOfFormerMasterComesLast(t *testing.T) {
 	if s.bestReplica(m) != current {
 		t.Error("the master's own replica was passed over")
 	}
+}
+
+// A master's history may change in a restart, and the master may fail again before its periodic INFO.
+func TestRestartedMasterIsAskedAtOnce(t *testing.T) {
+	w := newWorld(t, 1, 2, 3)
+	w.Run(21 * time.Second)
+	m := w.sentinels()[0].s.masters[0]
+	before := m.runID
+	w.machines[0].kill()
+	w.machines[0].restart()
+	w.await(3*time.Second, func() bool { return m.runID != before })
 }

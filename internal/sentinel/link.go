@@ -170,6 +170,9 @@ func (s *Sentinel) reconnect(i *instance) {
 			return
 		}
 		l.commands, l.commandsSince = s.dial(i, "cmd"), s.now
+		if i.kind == masterKind && i.infoAt != 0 { // the last INFO may be that of another process; see evidence.go
+			s.requestInfo(i)
+		}
 		s.ping(i)
 	}
 	if i.kind != sentinelKind && l.hellos == nil {
