@@ -31,7 +31,7 @@ type checkpoint struct {
 	DB          int    // the database that the replication stream has selected at Offset
 	Copied      bool   // the snapshot has been copied completely
 	TTLExtended bool   // TTLs in the target are extended until the cutover; see ttlExtension
-	Empty       bool   // the target was empty when the copy began
+	Empty       bool   // the target was empty when the copy began, and applications do not use it yet
 	Evicted     int64  // the target's evicted_keys counter before the copy
 	Problems    int    // the number of problems reported so far, which a resumed run inherits
 	Seq         int    // transaction sequence number, which makes each checkpoint value unique

@@ -51,6 +51,7 @@ type migration struct {
 	sourceKeys     int64        // number of keys in the source at the start
 	sourceFeatures capabilities // of the source at the start
 	targetWasEmpty bool         // the target was empty at the start
+	targetReleased bool         // applications may be using the target; see releaseTarget
 	pause          *pause       // nil unless writes on the source are paused
 
 	search          *searchCopier
@@ -117,7 +118,7 @@ func Run(o *Options) error {
 		}
 		retry := errors.Is(err, errSnapshot) || errors.Is(err, errRestarted) ||
 			(errors.Is(err, errCannotResume) && o.Flush)
-		if !retry || attempt == maxAttempts {
+		if !retry || m.targetReleased || attempt == maxAttempts {
 			return m.result(err)
 		}
 		m.report.logf("%v", err)

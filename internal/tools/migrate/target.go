@@ -112,6 +112,9 @@ func (m *migration) finish() error {
 	} else if err != nil {
 		return err
 	}
+	if err := m.releaseTarget(); err != nil {
+		return err
+	}
 	m.report.logf("the transfer has ended: %d keys copied, %d changes replicated, %d problems", m.report.keys.Load(),
 		m.report.changes.Load(), m.report.problemCount())
 	if extended {
@@ -134,6 +137,28 @@ func (m *migration) finish() error {
 		m.report.logf("the target is complete")
 	}
 	return err
+}
+
+// releaseTarget gives up the right to start over, for this run and later ones, because applications are about to write
+// to the target. A target that loses data from then on ends the migration with an error.
+func (m *migration) releaseTarget() error {
+	for _, s := range m.streams {
+		key := s.state.checkpoint()
+		v, err := s.target.run(0, key, "GET", key)
+		if err != nil {
+			return err
+		}
+		if p, ok := parseCheckpoint(v.Str); ok {
+			p.Empty = false
+			if _, err := s.target.run(0, key, "SET", key, p.String()); err != nil {
+				return err
+			}
+		}
+		s.target.verify = nil // it would miss the checkpoints that finish deletes
+		s.target.failOnRestart = true
+	}
+	m.targetReleased = true
+	return nil
 }
 
 // errEvicted means that the target has evicted keys to stay below maxmemory. Its value is the number of keys.
