@@ -11,7 +11,6 @@ import (
 	"testing"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/config"
 	"vermilion/internal/layout"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/engine"
@@ -30,8 +29,7 @@ type shard struct {
 func startShards(t *testing.T) []shard {
 	t.Helper()
 	var shards []shard
-	patient := func(cfg *config.Config) { cfg.SearchTimeout = int(servertest.Timeout.Milliseconds()) }
-	for _, ts := range servertest.StartCluster(t, 2, 2, patient) {
+	for _, ts := range servertest.StartCluster(t, 2, 2) {
 		c := ts.Dial()
 		shards = append(shards, shard{c, ts, c.Line("cluster myid").Str})
 	}
