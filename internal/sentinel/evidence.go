@@ -26,16 +26,39 @@ func (r *report) history() []string {
 // isProtected reports whether the server runs with repl-rollback-protection.
 func (r *report) isProtected() bool { return r.rollbackState != "" && r.rollbackState != "off" }
 
-// recordTimelines remembers the replication IDs in the master's INFO. It keeps the earlier ones, because a master that
-// comes back empty must not disqualify the replicas that still have its data.
-func (m *master) recordTimelines() {
-	ids := m.report.history()
+// addTimelines remembers replication IDs of the master, and reports whether any is new. It keeps the earlier ones,
+// because a master that comes back empty must not disqualify the replicas that still have its data.
+func (m *master) addTimelines(ids []string) (added bool) {
 	for _, id := range ids[max(len(ids)-maxTimelines, 0):] {
-		if !slices.Contains(m.timelines, id) {
+		if id != "" && len(id) <= idLength && !slices.Contains(m.timelines, id) {
 			m.timelines = append(m.timelines, strings.Clone(id)) // a substring would retain all of INFO
+			added = true
 		}
 	}
 	m.timelines = m.timelines[max(len(m.timelines)-maxTimelines, 0):]
+	return added
+}
+
+// Timelines maps the name of a master to the replication IDs that a Sentinel has seen on it, oldest first.
+type Timelines map[string][]string
+
+// Timelines returns a copy of the state that Env.Save must store besides that of Rewrite. It has no directive, because
+// Redis's Sentinel could then not read the configuration file.
+func (s *Sentinel) Timelines() Timelines {
+	all := Timelines{}
+	for _, m := range s.masters {
+		if len(m.timelines) > 0 {
+			all[m.name] = slices.Clone(m.timelines)
+		}
+	}
+	return all
+}
+
+// LoadTimelines restores the result of Timelines. Call it after Load.
+func (s *Sentinel) LoadTimelines(all Timelines) {
+	for _, m := range s.masters {
+		m.addTimelines(all[m.name])
+	}
 }
 
 // allowsPromotion reports whether the last INFO of a listed replica allows it to replace its master.
@@ -53,14 +76,14 @@ func (s *Sentinel) lacksEvidence(i *instance) bool {
 		// A master reports neither a priority nor the age of its data. They are known only if the same process was a
 		// replica before, as when another Sentinel has promoted it and then failed.
 		return true
-	case slices.ContainsFunc(r.timelines, func(id string) bool { return slices.Contains(m.timelines, id) }):
-		return false
-	case len(m.report.history()) == 0 || m.yieldingSince != 0:
-		// This Sentinel does not know the master's history. That leaves the check that a replica makes against
-		// its own master, whose result is its priority.
-		return !s.matchesAddr(m.addr, r.masterHost, r.masterPort)
 	}
-	return true
+	isRelated := slices.ContainsFunc(r.timelines, func(id string) bool { return slices.Contains(m.timelines, id) })
+	if len(m.report.history()) > 0 && m.yieldingSince == 0 {
+		return !isRelated
+	}
+	// This Sentinel may have missed the master's latest history, so the replica's own comparison with that master
+	// counts too. The address alone proves nothing, since any server can be pointed at it.
+	return !s.matchesAddr(m.addr, r.masterHost, r.masterPort) || (!isRelated && !r.confirmed)
 }
 
 // followsOtherServer reports whether a listed replica follows another server than its master. It may then be on an

@@ -12,7 +12,8 @@ func TestPromotionNeedsEvidence(t *testing.T) {
 		known     = "repl_timelines:a b"
 		former    = "run_id:1,repl_rollback_state:settled,role:master,"
 		follower  = "run_id:1,repl_rollback_state:settled,role:slave,master_host:10.0.0.1,master_port:6379,"
-		elsewhere = follower + "master_host:10.0.0.9,"
+		confirmed = follower + "replica_confirmed_by_master:1,"
+		elsewhere = confirmed + "master_host:10.0.0.9,"
 		related   = "repl_timelines:a"
 		unrelated = "repl_timelines:c"
 	)
@@ -27,11 +28,14 @@ func TestPromotionNeedsEvidence(t *testing.T) {
 		{"former master that the operator chose", known, former + "repl_rollback_state:off", true},
 		{"interrupted failover", known, follower + related + ";" + former + related, true},
 		{"replica that restarted as a master", known, follower + related + ";" + former + "run_id:2," + related, false},
-		{"replica after a restart of Sentinel", "", follower + related, true},
+		{"replica after a restart of Sentinel", "", confirmed + related, true},
+		{"server that only names an unseen master", "", follower + unrelated, false},
+		{"server that only names a wiped master", known + ";role:master", follower + unrelated, false},
+		{"server that only names a yielding master", known + ",repl_rollback_state:yielding", follower + unrelated, false},
 		{"other replica after a restart of Sentinel", "", elsewhere + related, false},
 		{"replica of a wiped master", known + ";" + unrelated, follower + related, true},
-		{"replica to which the master yields", unrelated + ",repl_rollback_state:yielding", follower + related, true},
-		{"first replica since the last INFO", known + ";role:master", follower + unrelated, true},
+		{"replica to which the master yields", unrelated + ",repl_rollback_state:yielding", confirmed + related, true},
+		{"first replica since the last INFO", known + ";role:master", confirmed + unrelated, true},
 		{"unrelated replica that names the master", known, follower + unrelated, false},
 		{"replica of an unrelated server", known, elsewhere + unrelated, false},
 		{"replica of a related server", known, elsewhere + related, true},

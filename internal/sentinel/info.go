@@ -27,6 +27,7 @@ type report struct {
 	priority   int   // lower is better; 0 means never promote
 	offset     uint64
 	announced  bool // whether SENTINEL REPLICAS lists the replica (replica-announced)
+	confirmed  bool // the master at masterHost and masterPort has supplied or accepted the replica's data
 }
 
 type hostPort struct {
@@ -78,6 +79,8 @@ func (r report) withInfo(info string) report {
 			r.replicationID = value
 		case "repl_timelines":
 			r.timelines = strings.Fields(value)
+		case "replica_confirmed_by_master":
+			r.confirmed = value == "1"
 		case "replica_announced":
 			r.announced = value != "0"
 		case "master_failover_state":
@@ -138,7 +141,9 @@ func (s *Sentinel) applyInfo(i *instance, text string) {
 		i.report.replicaRunID = cur.runID
 	}
 	if i.kind == masterKind {
-		i.master.recordTimelines()
+		if i.master.addTimelines(cur.history()) {
+			s.save()
+		}
 		s.discoverReplicas(i.master, cur.replicas)
 	}
 	if !strings.EqualFold(cur.masterHost, old.masterHost) || cur.masterPort != old.masterPort {

@@ -242,3 +242,40 @@ func TestBestOfRestartedReplicas(t *testing.T) {
 		return takesOver(current)
 	})
 }
+
+// After an outage of all nodes, restarted Sentinels can still tell the lost master's replica from a server that only
+// names its address.
+func TestRestartedSentinelsKnowTheHistory(t *testing.T) {
+	t.Parallel()
+	shard := deploytest.StartShard(t, 2, "repl-rollback-timeout 1")
+	master, replica, stranger := shard[0], shard[1], shard[2]
+	sentinels := shard.StartSentinels(t, oracle.Ours(t))
+	write(t, master, "k", 2)
+	wantInfo(t, replica, "replica_confirmed_by_master", "1")
+	wantReply(t, replica, "SAVE", "OK")
+	for _, n := range sentinels {
+		// A replica's data may be ten times as old as this, which leaves a busy machine time for the restarts.
+		wantReply(t, n, "SENTINEL SET "+deploytest.MasterName+" down-after-milliseconds 8000", "OK")
+		wantReply(t, n, "SENTINEL FLUSHCONFIG", "OK")
+		n.Kill(t)
+	}
+	replica.Kill(t)
+	master.Kill(t)
+
+	other := deploytest.StartNode(t, oracle.Ours(t))
+	wantReply(t, stranger, "REPLICAOF 127.0.0.1 "+other.Port, "OK")
+	write(t, other, "unrelated", 1)
+	wantReply(t, stranger, "CONFIG SET replica-priority 1", "OK")
+	wantReply(t, stranger, "REPLICAOF 127.0.0.1 "+master.Port, "OK")
+	wantInfo(t, stranger, "replica_confirmed_by_master", "0")
+
+	replica.Start(t)
+	awaitInfo(t, replica, "replica_promotion_obstacle", "none")
+	for _, n := range sentinels {
+		n.Start(t)
+	}
+	oracle.Eventually(t, "a promotion", func() bool {
+		return replica.Info("role") == "master" || stranger.Info("role") == "master"
+	})
+	awaitInfo(t, stranger, "master_port", replica.Port)
+}

@@ -134,6 +134,7 @@ func (rp *Replicator) infoPromotion(i *infotext.Writer) {
 	i.Num("slave_read_only", infotext.Flag(rp.cfg.ReplicaReadOnly))
 	i.Num("replica_announced", infotext.Flag(rp.cfg.ReplicaAnnounced))
 	i.Word("replica_promotion_obstacle", obstacle)
+	i.Num("replica_confirmed_by_master", infotext.Flag(rp.standing.confirmedBy == rp.engine.Role().Master))
 }
 
 // infoStreamBuffer writes the INFO fields about the stream data buffered during dual-channel replication.

@@ -15,6 +15,8 @@ import (
 type standing struct {
 	// confirmed is set once a master has accepted the data, or has replaced it, since this server became a replica.
 	confirmed bool
+	// confirmedBy is the master that did so last. It is zero for a former master, which its replicas have confirmed.
+	confirmedBy config.Master
 	// outdated is set if the master has shown that the data is of no use to its shard.
 	outdated bool
 	// masterSeen is when the master last said that it is starting, or when this server became a replica.
@@ -139,12 +141,14 @@ func (f *connector) noteHandshake(h *replication.Handshake) {
 	case h.Refusal == replication.RefusalChecking || strings.HasPrefix(h.Refusal, "LOADING"):
 		s.masterSeen = time.Now()
 	case h.Refusal == replication.RefusalAhead: // however old the data is, it is the best that is left
-		s.confirmed, s.outdated = true, false
+		s.confirmed, s.confirmedBy = true, f.master
+		s.outdated = false
 		rp.DownSince = time.Now().Unix()
 	case h.Refusal == replication.RefusalBehind:
 		s.outdated = true
 	case relation == replication.Same || relation == replication.Ahead:
-		s.confirmed = true // also if the master cannot serve, for example because it is a replica of this server
+		// This holds also if the master cannot serve, for example because it is a replica of this server.
+		s.confirmed, s.confirmedBy = true, f.master
 	case h.Refusal == "" && h.Master.Known() && relation == replication.Unrelated:
 		s.outdated = s.outdated || s.sourceID != s.calledID
 	}
@@ -158,7 +162,10 @@ func (rp *Replicator) markSynchronized() {
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
 	rp.DownSince = 0
-	rp.standing = standing{confirmed: true, source: replication.SourceObserved, sourceID: rp.standing.calledID}
+	rp.standing = standing{
+		confirmed: true, confirmedBy: rp.engine.Role().Master,
+		source: replication.SourceObserved, sourceID: rp.standing.calledID,
+	}
 }
 
 // markDemoted records that a master has become a replica. Its data was current when a replica last acknowledged it. The

@@ -1,10 +1,19 @@
 package sentinelserver
 
 import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/sentinel"
 )
 
 // Save implements sentinel.Env. It rewrites the configuration file with the Sentinel's current state. The event loop
@@ -20,13 +29,53 @@ func (s *Sentinel) Save() {
 				return
 			}
 			text := s.srv.RewrittenConfig(old, s.state.Rewrite)
+			timelines := s.state.Timelines()
 			go func() {
 				defer crash.Guard()
+				if err := s.saveTimelines(timelines); err != nil { // not fatal; see loadTimelines
+					s.log.Warningf("Can't save the replication IDs in %s: %v", s.timelinesPath(), err)
+				}
 				err := s.replaceFile(text)
 				s.srv.Post(func() { s.finishSave(err) })
 			}()
 		})
 	}()
+}
+
+// timelinesPath returns the name of the file that holds the sentinel.Timelines as JSON. The file lies beside the
+// configuration file's target, since only that directory has to be writable.
+func (s *Sentinel) timelinesPath() string { return fsys.Target(s.cfg.ConfigFile) + ".timelines" }
+
+// saveTimelines replaces the file of timelines if they have changed, so that a vote usually waits for one file only.
+func (s *Sentinel) saveTimelines(timelines sentinel.Timelines) error {
+	if maps.EqualFunc(timelines, s.savedTimelines, slices.Equal) {
+		return nil
+	}
+	text, err := json.Marshal(timelines)
+	if err != nil {
+		return err
+	}
+	if err := s.cfg.ReplaceFile(s.timelinesPath(), string(text)+"\n"); err != nil {
+		return err
+	}
+	s.savedTimelines = timelines
+	return nil
+}
+
+// loadTimelines reads the file of timelines. A Sentinel can work without it: it promotes fewer servers until it has
+// seen the master.
+func (s *Sentinel) loadTimelines() {
+	var timelines sentinel.Timelines
+	text, err := os.ReadFile(s.timelinesPath())
+	if err == nil {
+		err = json.Unmarshal(text, &timelines)
+	}
+	if err == nil {
+		s.state.LoadTimelines(timelines)
+		s.savedTimelines = timelines
+	} else if !errors.Is(err, fs.ErrNotExist) {
+		s.log.Warningf("Ignoring the replication IDs in %s: %v", s.timelinesPath(), err)
+	}
 }
 
 // finishSave logs the result of a Save and passes it to the state machine.

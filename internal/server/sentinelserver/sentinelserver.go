@@ -29,7 +29,8 @@ type Sentinel struct {
 
 	scripts map[int]*exec.Cmd // running scripts, by process ID
 
-	replaceFile func(text string) error // replaces the configuration file and syncs it
+	replaceFile    func(text string) error // replaces the configuration file and syncs it
+	savedTimelines sentinel.Timelines      // what is on disk; accessed only by the one save in progress
 }
 
 // New creates a Sentinel from the configuration. An invalid directive yields a *config.FileError. The text of any other
@@ -42,7 +43,11 @@ func New(cfg *config.Config, log *logfile.Logger) (*Sentinel, error) {
 	if err := s.state.Load(cfg.Directives); err != nil {
 		return nil, err
 	}
-	return s, s.checkFile()
+	if err := s.checkFile(); err != nil {
+		return nil, err
+	}
+	s.loadTimelines()
+	return s, nil
 }
 
 // now returns the monotonic time in ms for the state machine. Changes of the system clock do not affect it.
