@@ -5,21 +5,23 @@ import (
 	"io"
 	"net"
 	"strings"
-	"sync"
+	"sync/atomic"
+	"syscall"
 	"testing"
 
+	"vermilion/test/deploytest"
 	"vermilion/test/oracle"
 )
 
-// cutAtCleanup starts a proxy to a server, and returns its address. When the tool first deletes its state keys, the
-// proxy drops that connection. The server executes the deletion nonetheless.
-func cutAtCleanup(t *testing.T, server string) string {
+// cutOnce starts a proxy to a server, and returns its address. At the first request for which shouldCut returns true,
+// the proxy drops that connection. It passes the request on nonetheless.
+func cutOnce(t *testing.T, server string, shouldCut func(request []byte) bool) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { listener.Close() })
-	var cut sync.Once
+	var hasCut atomic.Bool
 	forward := func(client net.Conn) {
 		defer client.Close()
 		upstream, err := net.Dial("tcp", server)
@@ -34,8 +36,9 @@ func cutAtCleanup(t *testing.T, server string) string {
 			if err != nil {
 				return
 			}
-			if bytes.Count(buf[:n], []byte("UNLINK")) == 3 {
-				cut.Do(func() { client.Close() })
+			if !hasCut.Load() && shouldCut(buf[:n]) {
+				hasCut.Store(true)
+				client.Close()
 			}
 			upstream.Write(buf[:n])
 		}
@@ -57,7 +60,8 @@ func TestConnectionLostAfterCutover(t *testing.T) {
 	t.Parallel()
 	source, target := serve(t, oracle.Ours(t)), serve(t, oracle.Ours(t))
 	source[0].Client(t).Must(t, "DEBUG", "POPULATE", "2000")
-	r := start(t, "--flush", "--cutover", "0", source.address(), cutAtCleanup(t, target.address()))
+	deletesState := func(request []byte) bool { return bytes.Count(request, []byte("UNLINK")) == 3 }
+	r := start(t, "--flush", "--cutover", "0", source.address(), cutOnce(t, target.address(), deletesState))
 	r.awaitExit(0)
 	_, after, _ := strings.Cut(r.output(), "the transfer has ended")
 	if !strings.Contains(after, "waiting") || strings.Contains(after, "emptying") {
@@ -82,4 +86,74 @@ func TestRunAfterFailedCleanup(t *testing.T) {
 	if n, _ := c.Must(t, "EXISTS", "new").Int(); n != 1 {
 		t.Error("the application's key is gone")
 	}
+}
+
+// A run after one that failed during its cleanup finishes the cleanup, and copies nothing over the applications' writes.
+func TestReleasedTargetIsNotOverwritten(t *testing.T) {
+	t.Parallel()
+	source, target := serve(t, oracle.Ours(t)), serve(t, oracle.Ours(t))
+	from, to := source[0].Client(t), target[0].Client(t)
+	from.Must(t, "SET", "session", "1", "EX", "5000")
+	r := start(t, "--pause", "1s", source.address(), target.address())
+	r.awaitOutput("replicating changes")
+	to.Must(t, "ACL", "SETUSER", "default", "-eval")
+	r.cmd.Process.Signal(syscall.SIGUSR1)
+	r.awaitOutput("the transfer has ended")
+	r.awaitExit(1)
+	to.Must(t, "ACL", "SETUSER", "default", "+eval")
+	to.Must(t, "SET", "order", "paid")
+	from.Must(t, "SET", "order", "pending")
+
+	start(t, "--cutover", "0", source.address(), target.address()).cmd.Wait()
+	if got := string(to.Must(t, "GET", "order").Text); got != "paid" {
+		t.Errorf("the application's value has become %q", got)
+	}
+	if ttl, _ := to.Must(t, "TTL", "session").Int(); ttl <= 0 || ttl > 5000 {
+		t.Errorf("the TTL is %d s", ttl)
+	}
+}
+
+// A target that restarts without losing data does not end the cutover.
+func TestTargetRestartsAfterCutover(t *testing.T) {
+	t.Parallel()
+	source, target := serve(t, oracle.Ours(t)), deploytest.StartNode(t, oracle.Ours(t))
+	source[0].Client(t).Must(t, "SET", "session", "1", "EX", "5000")
+	reached, restarted := make(chan struct{}), make(chan struct{})
+	proxy := cutOnce(t, target.Addr, func(request []byte) bool {
+		if !bytes.Contains(request, []byte("EVAL")) || !bytes.Contains(request, []byte("session")) {
+			return false
+		}
+		close(reached)
+		<-restarted
+		return true
+	})
+	r := start(t, "--cutover", "0", source.address(), proxy)
+	r.awaitOutput("the transfer has ended")
+	<-reached
+	target.Client(t).Must(t, "SAVE")
+	target.Kill(t)
+	target.Start(t)
+	close(restarted)
+	r.awaitExit(0)
+	if ttl, _ := target.Client(t).Must(t, "TTL", "session").Int(); ttl <= 0 || ttl > 5000 {
+		t.Errorf("the TTL is %d s", ttl)
+	}
+}
+
+// A target may go back to a snapshot from the time of the copy long after applications have begun to use it.
+func TestOldCheckpointPermitsNoFlush(t *testing.T) {
+	t.Parallel()
+	source, target := serve(t, oracle.Ours(t)), deploytest.StartNode(t, oracle.Ours(t))
+	source[0].Client(t).Must(t, "DEBUG", "POPULATE", "50000")
+	r := start(t, "--max-keys", "100", source.address(), target.Addr)
+	oracle.Eventually(t, "the checkpoint", func() bool { return target.Info("db0") != "" })
+	target.Client(t).Must(t, "SAVE")
+	r.cmd.Process.Kill()
+	r.cmd.Wait()
+	target.Kill(t)
+	target.Start(t)
+	target.Client(t).Must(t, "SET", "new", "1")
+	r = start(t, "--once", source.address(), target.Addr)
+	r.awaitExit(1)
+	r.awaitOutput("--flush removes them")
 }

@@ -31,23 +31,25 @@ type checkpoint struct {
 	DB          int    // the database that the replication stream has selected at Offset
 	Copied      bool   // the snapshot has been copied completely
 	TTLExtended bool   // TTLs in the target are extended until the cutover; see ttlExtension
-	Empty       bool   // the target was empty when the copy began, and applications do not use it yet
+	Empty       bool   // the target was empty when the copy began
+	Target      string // the target's client.incarnation when the copy began
+	Released    bool   // the transfer has ended, and applications may be using the target
 	Evicted     int64  // the target's evicted_keys counter before the copy
 	Problems    int    // the number of problems reported so far, which a resumed run inherits
 	Seq         int    // transaction sequence number, which makes each checkpoint value unique
 }
 
-const checkpointFormat = "%s %s %s %d %d %t %t %t %d %d %d"
+const checkpointFormat = "%s %s %s %d %d %t %t %t %s %t %d %d %d"
 
 func (p checkpoint) String() string {
 	return fmt.Sprintf(checkpointFormat, p.Owner, p.Copy, p.ID, p.Offset, p.DB, p.Copied, p.TTLExtended, p.Empty,
-		p.Evicted, p.Problems, p.Seq)
+		p.Target, p.Released, p.Evicted, p.Problems, p.Seq)
 }
 
 // parseCheckpoint parses the output of checkpoint.String. ok is false for any other text.
 func parseCheckpoint(text string) (p checkpoint, ok bool) {
 	_, err := fmt.Sscanf(text, checkpointFormat, &p.Owner, &p.Copy, &p.ID, &p.Offset, &p.DB, &p.Copied, &p.TTLExtended,
-		&p.Empty, &p.Evicted, &p.Problems, &p.Seq)
+		&p.Empty, &p.Target, &p.Released, &p.Evicted, &p.Problems, &p.Seq)
 	return p, err == nil
 }
 

@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
@@ -250,6 +251,13 @@ func (c *client) checkHistory(host string, cn *remote.Conn, runID string) error 
 	}
 	c.histories[owner] = history
 	return nil
+}
+
+// incarnation returns a token that changes when a master may have lost writes; see checkHistory. It is as of the latest
+// connections to the masters.
+func (c *client) incarnation() string {
+	histories := slices.Sorted(maps.Values(c.histories))
+	return fmt.Sprintf("%.8x", sha256.Sum256([]byte(strings.Join(histories, " "))))
 }
 
 // processes identifies the processes of all masters, as of the latest connections to them.

@@ -55,7 +55,7 @@ func TestVersions(t *testing.T) {
 }
 
 func TestCheckpoint(t *testing.T) {
-	p := checkpoint{Owner: newToken(), Copy: newToken(), ID: "abc", Offset: 1 << 40, DB: 3, Copied: true, Seq: 7}
+	p := checkpoint{Owner: newToken(), Copy: newToken(), ID: "abc", Target: "def", Offset: 1 << 40, DB: 3, Copied: true, Seq: 7}
 	if got, ok := parseCheckpoint(p.String()); !ok || got != p {
 		t.Errorf("%+v, want %+v", got, p)
 	}

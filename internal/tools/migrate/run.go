@@ -229,6 +229,10 @@ func (m *migration) resume() (ok bool, err error) {
 			}
 		}
 		ok = ok && known && s.checkpoint.Copied
+		m.targetReleased = m.targetReleased || s.checkpoint.Released
+	}
+	if m.targetReleased {
+		return false, m.resumeCleanup()
 	}
 	for _, s := range m.streams {
 		if !ok {
@@ -303,8 +307,11 @@ func (m *migration) begin(replicate bool) error {
 	if err != nil {
 		return err
 	}
+	incarnation := to.incarnation()
 	for _, s := range m.streams {
-		s.checkpoint = checkpoint{Owner: m.owner, Copy: newToken(), ID: "-", Empty: m.targetWasEmpty, Evicted: evicted}
+		s.checkpoint = checkpoint{
+			Owner: m.owner, Copy: newToken(), ID: "-", Empty: m.targetWasEmpty, Target: incarnation, Evicted: evicted,
+		}
 		if _, err := s.target.run(0, s.state.checkpoint(), "SET", s.state.checkpoint(),
 			s.checkpoint.String()); err != nil {
 			return err

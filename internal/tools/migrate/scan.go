@@ -24,7 +24,7 @@ func (m *migration) scan() error {
 	if err != nil {
 		return err
 	}
-	if p, known := parseCheckpoint(v.Str); known && p.Empty {
+	if p, known := parseCheckpoint(v.Str); known && m.ownsTarget(s.target, p) {
 		// an earlier run began with an empty target, so the next pass can overwrite or delete every key there
 		s.checkpoint, m.targetWasEmpty = p, true
 	} else if err := m.begin(false); err != nil {

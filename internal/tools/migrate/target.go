@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -25,7 +26,7 @@ func (m *migration) checkTarget(to *client) (toFlush []int, err error) {
 	// complete copy is replaced only when the migration could not resume from its checkpoint.
 	interrupted, completed := false, false
 	for _, s := range m.streams {
-		interrupted = interrupted || (s.checkpoint.Copy != "" && !s.checkpoint.Copied && s.checkpoint.Empty)
+		interrupted = interrupted || (!s.checkpoint.Copied && m.ownsTarget(to, s.checkpoint))
 		completed = completed || s.checkpoint.Copied
 	}
 	m.targetWasEmpty = len(nonEmpty) == 0 || interrupted || m.Flush
@@ -43,6 +44,12 @@ func (m *migration) checkTarget(to *client) (toFlush []int, err error) {
 			"that the source does not have", nonEmpty[0])
 	}
 	return nonEmpty, nil
+}
+
+// ownsTarget reports whether all keys in the target come from the copy that wrote the checkpoint p. A restarted target
+// may have gone back to p after a cutover, which only the process that began the copy can rule out.
+func (m *migration) ownsTarget(to *client, p checkpoint) bool {
+	return p.Empty && !p.Released && (m.targetWasEmpty || p.Target == to.incarnation())
 }
 
 // checkDatabases verifies that the target has the databases that the source uses.
@@ -94,9 +101,7 @@ var errFound = errors.New("found")
 // the target. finish then removes ttlExtension from the TTLs, compares the keys if requested, and deletes the
 // migration's state keys.
 func (m *migration) finish() error {
-	extended := false
 	for _, s := range m.streams {
-		extended = extended || s.checkpoint.TTLExtended
 		if err := m.recopyDirty(s); err != nil {
 			return err
 		}
@@ -117,30 +122,28 @@ func (m *migration) finish() error {
 	}
 	m.report.logf("the transfer has ended: %d keys copied, %d changes replicated, %d problems", m.report.keys.Load(),
 		m.report.changes.Load(), m.report.problemCount())
-	if extended {
-		if err := m.shiftTTLs(m.streams[0].target, -ttlExtension); err != nil {
-			return err
-		}
+	err := m.restoreTTLs()
+	if err == nil && m.Verify > 0 {
+		err = m.compare()
 	}
-	if m.Verify > 0 {
-		if err := m.compare(); err != nil {
-			return err
-		}
+	if errors.Is(err, errRestarted) { // the target may have lost the mark too
+		err = errors.Join(err, m.releaseTarget())
 	}
-	for _, s := range m.streams {
-		if err := s.target.deleteState(s.state); err != nil {
-			return err
-		}
+	if err != nil {
+		return err
 	}
-	err := m.finishPause()
+	if err := m.deleteState(); err != nil {
+		return err
+	}
+	err = m.finishPause()
 	if m.result(err) == nil {
 		m.report.logf("the target is complete")
 	}
 	return err
 }
 
-// releaseTarget gives up the right to start over, for this run and later ones, because applications are about to write
-// to the target. A target that loses data from then on ends the migration with an error.
+// releaseTarget gives up the right to copy, for this run and later ones, because applications are about to write to the
+// target. A target that loses data from then on ends the migration with an error.
 func (m *migration) releaseTarget() error {
 	for _, s := range m.streams {
 		key := s.state.checkpoint()
@@ -149,15 +152,49 @@ func (m *migration) releaseTarget() error {
 			return err
 		}
 		if p, ok := parseCheckpoint(v.Str); ok {
-			p.Empty = false
+			p.Released, p.TTLExtended = true, s.checkpoint.TTLExtended
 			if _, err := s.target.run(0, key, "SET", key, p.String()); err != nil {
 				return err
 			}
 		}
-		s.target.verify = nil // it would miss the checkpoints that finish deletes
-		s.target.failOnRestart = true
+		s.target.failOnRestart = s.target.verify == nil
 	}
 	m.targetReleased = true
+	return nil
+}
+
+// errReleased ends a run that has found the target released by an earlier one.
+var errReleased = errors.New("an earlier run has ended the transfer, so applications may be using the target. Its " +
+	"cleanup is now complete, and nothing was copied: --compare 100 lists the differences, --flush starts over")
+
+// resumeCleanup does what an earlier run has left undone after releaseTarget. It returns errReleased if it succeeds.
+func (m *migration) resumeCleanup() error {
+	if err := m.restoreTTLs(); err != nil {
+		return err
+	}
+	return cmp.Or(m.deleteState(), errReleased)
+}
+
+// restoreTTLs removes ttlExtension from the target's TTLs, if they have it.
+func (m *migration) restoreTTLs() error {
+	if !slices.ContainsFunc(m.streams, func(s *stream) bool { return s.checkpoint.TTLExtended }) {
+		return nil
+	}
+	if err := m.shiftTTLs(m.streams[0].target, -ttlExtension); err != nil {
+		return fmt.Errorf("the target's TTLs stay extended until you run the tool again: %w", err)
+	}
+	return nil
+}
+
+// deleteState deletes the state keys of all streams from the target.
+func (m *migration) deleteState() error {
+	for _, s := range m.streams {
+		s.target.verify = nil // it would miss the deleted checkpoints
+		s.target.failOnRestart = true
+		if err := s.target.deleteState(s.state); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
