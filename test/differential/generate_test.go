@@ -89,6 +89,9 @@ func playSequence(t *testing.T, w *Harness, server string, specs []Spec, seed ui
 	if err != nil {
 		t.Fatalf("seed %d: %v", seed, err)
 	}
+	if server == oracletest.Redis88 {
+		found = slices.DeleteFunc(found, isEmbstrLimit)
+	}
 	replay := replayCommand(t, seed)
 	shown := map[string]bool{}
 	for _, d := range found {
@@ -158,6 +161,16 @@ func TestRepeatedFieldCondition(t *testing.T) { campaign.Replay(t, 339964131, Te
 
 // This sequence has HSETEX with a time in the past, and a value that is too long for a listpack.
 func TestEncodingAfterPastExpiry(t *testing.T) { campaign.Replay(t, 196969159, TestGeneratedRedis88) }
+
+// isEmbstrLimit reports whether a difference arises because Redis 8.8 counts the key's length towards the limit of the
+// embstr encoding. Vermilion keeps the limit of earlier versions, with which TestGenerated compares it.
+func isEmbstrLimit(d Difference) bool {
+	argv := d.Steps[len(d.Steps)-1].Argv
+	return strings.EqualFold(argv[0], "object") && d.Ours == `$"embstr"` && d.Real == `$"raw"`
+}
+
+// This sequence asks for the encoding of a string of 36 bytes.
+func TestEmbstrLimit(t *testing.T) { campaign.Replay(t, 291017690, TestGeneratedRedis88) }
 
 // replayCommand returns the shell command that runs t with one seed.
 func replayCommand(t *testing.T, seed uint64) string {
