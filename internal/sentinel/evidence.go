@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"vermilion/internal/base/logfile"
+	"vermilion/internal/replication"
 )
 
 // Not every server in a master's list of replicas has that master's data. A former master is listed before it has been
@@ -15,22 +16,47 @@ import (
 // maxTimelines is the number of replication IDs that a Sentinel remembers per master.
 const maxTimelines = 256
 
-// history returns the replication IDs of a master, or none if its first replica will still bring it a new one.
-func (r *report) history() []string {
-	if len(r.timelines) == 0 && len(r.replicas) > 0 { // Redis or Valkey
-		return []string{r.replicationID}
+// history returns the replication IDs under which the server's data was written, oldest first.
+func (r *report) history() (ids []string) {
+	for _, timeline := range r.lineage.Timelines {
+		ids = append(ids, timeline.ID)
 	}
-	return r.timelines
+	return ids
+}
+
+// mayYield reports whether the server is a restarted master that would still give way to a replica with more data.
+func (r *report) mayYield() bool {
+	return r.isProtected() && r.rollbackState != replication.Settled.String()
 }
 
 // isProtected reports whether the server runs with repl-rollback-protection.
 func (r *report) isProtected() bool { return r.rollbackState != "" && r.rollbackState != "off" }
 
+// recordTimelines remembers the replication IDs in the master's INFO. A dataset that is unrelated to the recorded one,
+// as after a wipe, counts only once the master has stopped waiting for replicas that have the earlier one.
+func (s *Sentinel) recordTimelines(m *master) {
+	isOtherDataset := len(m.timelines) > 0 && m.recency(&m.report) == 0
+	if isOtherDataset && m.report.mayYield() {
+		return
+	}
+	if m.addTimelines(m.report.history()) {
+		s.save()
+	}
+}
+
+// recency returns the position, counted from 1, of the latest recorded timeline that a server has, or 0 if it has none.
+func (m *master) recency(r *report) (position int) {
+	for _, timeline := range r.lineage.Timelines {
+		position = max(position, slices.Index(m.timelines, timeline.ID)+1)
+	}
+	return position
+}
+
 // addTimelines remembers replication IDs of the master, and reports whether any is new. It keeps the earlier ones,
 // because a master that comes back empty must not disqualify the replicas that still have its data.
 func (m *master) addTimelines(ids []string) (added bool) {
 	for _, id := range ids[max(len(ids)-maxTimelines, 0):] {
-		if id != "" && len(id) <= idLength && !slices.Contains(m.timelines, id) {
+		if !slices.Contains(m.timelines, id) {
 			m.timelines = append(m.timelines, strings.Clone(id)) // a substring would retain all of INFO
 			added = true
 		}
@@ -76,21 +102,50 @@ func (s *Sentinel) lacksEvidence(i *instance) bool {
 		// A master reports neither a priority nor the age of its data. They are known only if the same process was a
 		// replica before, as when another Sentinel has promoted it and then failed.
 		return true
+	case m.recency(r) == 0:
+		return !s.hasUnrecordedData(i) || slices.ContainsFunc(m.replicas, mayHaveRecordedData)
 	}
-	isRelated := slices.ContainsFunc(r.timelines, func(id string) bool { return slices.Contains(m.timelines, id) })
-	if len(m.report.history()) > 0 && m.yieldingSince == 0 {
-		return !isRelated
-	}
-	// This Sentinel may have missed the master's latest history, so the replica's own comparison with that master
-	// counts too. The address alone proves nothing, since any server can be pointed at it.
-	return !s.matchesAddr(m.addr, r.masterHost, r.masterPort) || (!isRelated && !r.confirmed)
+	// After an outage of all nodes, a former master and its replica may be the first to return.
+	hasSeenMaster := m.report.runID != ""
+	return !hasSeenMaster && m.recency(r) < len(m.timelines) && !s.matchesAddr(m.addr, r.masterHost, r.masterPort)
 }
 
-// followsOtherServer reports whether a listed replica follows another server than its master. It may then be on an
-// abandoned timeline, where neither its offset nor its working link says how current it is.
-func (s *Sentinel) followsOtherServer(i *instance) bool {
+// hasUnrecordedData reports whether a replica has data of its master that recordTimelines has missed or put off.
+func (s *Sentinel) hasUnrecordedData(i *instance) bool {
+	m := i.master
+	if i.report.lineage.Compare(m.report.lineage) != replication.Unrelated {
+		return true
+	}
+	mayHaveMissed := !m.report.lineage.Known() || m.yieldingSince != 0
+	return mayHaveMissed && s.isConfirmedFollower(i)
+}
+
+// mayHaveRecordedData reports whether a replica had a recorded timeline in its last INFO, or has not sent one yet.
+func mayHaveRecordedData(i *instance) bool {
+	m := i.master
+	return m.recency(&i.report) > 0 || (i.report.runID == "" && len(m.timelines) > 0)
+}
+
+// isConfirmedFollower reports whether the server at the master's address has supplied or accepted a replica's data.
+// Naming that address proves nothing, since any server can be pointed at it. Neither does a result of false, since the
+// replica may know the master by another name.
+func (s *Sentinel) isConfirmedFollower(i *instance) bool {
 	r := &i.report
-	return r.isProtected() && r.role == replicaKind && !s.matchesAddr(i.master.addr, r.masterHost, r.masterPort)
+	return (r.confirmed || !r.isProtected()) && s.matchesAddr(i.master.addr, r.masterHost, r.masterPort)
+}
+
+// supersedes reports whether replica a has writes that b lacks, and has followed the master more recently. b may then
+// be on an abandoned timeline, where neither its offset nor its working link says how current it is.
+func (s *Sentinel) supersedes(a, b *instance) bool {
+	if !b.report.isProtected() || s.isConfirmedFollower(b) {
+		return false
+	}
+	relation := b.report.lineage.Compare(a.report.lineage)
+	if relation == replication.Same || relation == replication.Ahead {
+		return false
+	}
+	lead := a.master.recency(&a.report) - a.master.recency(&b.report)
+	return lead > 0 || (lead == 0 && s.isConfirmedFollower(a))
 }
 
 // logMissingEvidence tells the operator how to use a server that was passed over for lack of evidence.

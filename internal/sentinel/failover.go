@@ -3,6 +3,7 @@ package sentinel
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -165,18 +166,12 @@ func (s *Sentinel) selectPromoted(m *master) {
 }
 
 // bestReplica returns the replica to promote, or nil if none is eligible. It prefers the lowest priority value, then
-// the highest replication offset, then the smallest run ID. Replicas of other servers come last.
+// the highest replication offset, then the smallest run ID. It passes over a replica that another one supersedes.
 func (s *Sentinel) bestReplica(m *master) (best *instance) {
-	for _, r := range m.replicas {
-		switch {
-		case !s.isEligible(m, r):
-		case best == nil:
-			best = r
-		case s.followsOtherServer(r) != s.followsOtherServer(best):
-			if s.followsOtherServer(best) {
-				best = r
-			}
-		case isBetterReplica(r, best):
+	eligible := slices.DeleteFunc(slices.Clone(m.replicas), func(r *instance) bool { return !s.isEligible(m, r) })
+	for _, r := range eligible {
+		isSuperseded := slices.ContainsFunc(eligible, func(other *instance) bool { return s.supersedes(other, r) })
+		if !isSuperseded && (best == nil || isBetterReplica(r, best)) {
 			best = r
 		}
 	}

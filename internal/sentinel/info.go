@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"vermilion/internal/base/logfile"
+	"vermilion/internal/replication"
 )
 
 // report holds the fields of an instance's INFO that a Sentinel uses.
@@ -14,10 +15,10 @@ type report struct {
 	replicas []hostPort // masters only
 	failover string     // master_failover_state; "" if the server has no FAILOVER command
 
-	replicationID string   // master_replid
-	timelines     []string // the replication IDs under which the data was written; see replication.Lineage
-	rollbackState string   // "" for Redis and Valkey
-	replicaRunID  string   // the run ID with which the server last reported the role of a replica
+	replicationID string              // master_replid
+	lineage       replication.Lineage // which writes the data contains
+	rollbackState string              // "" for Redis and Valkey
+	replicaRunID  string              // the run ID with which the server last reported the role of a replica
 
 	// The remaining fields apply to replicas only.
 	masterHost string
@@ -52,7 +53,7 @@ func (r report) withInfo(info string) report {
 	r.failover = ""
 	r.linkDownMs = 0
 	r.rollbackState = ""
-	r.timelines = nil
+	r.lineage = replication.Lineage{}
 	for line := range strings.SplitSeq(info, "\r\n") {
 		name, value, _ := strings.Cut(line, ":")
 		switch name {
@@ -77,8 +78,8 @@ func (r report) withInfo(info string) report {
 			r.rollbackState = value
 		case "master_replid":
 			r.replicationID = value
-		case "repl_timelines":
-			r.timelines = strings.Fields(value)
+		case "repl_lineage":
+			r.lineage = replication.ParseLineage(value)
 		case "replica_confirmed_by_master":
 			r.confirmed = value == "1"
 		case "replica_announced":
@@ -93,6 +94,10 @@ func (r report) withInfo(info string) report {
 				}
 			}
 		}
+	}
+	// Redis and Valkey report only a position. A master gets a new ID with its first replica.
+	if r.rollbackState == "" && (r.role == replicaKind || len(r.replicas) > 0) {
+		r.lineage = replication.LineageAt(r.replicationID, int64(r.offset))
 	}
 	return r
 }
@@ -141,9 +146,7 @@ func (s *Sentinel) applyInfo(i *instance, text string) {
 		i.report.replicaRunID = cur.runID
 	}
 	if i.kind == masterKind {
-		if i.master.addTimelines(cur.history()) {
-			s.save()
-		}
+		s.recordTimelines(i.master)
 		s.discoverReplicas(i.master, cur.replicas)
 	}
 	if !strings.EqualFold(cur.masterHost, old.masterHost) || cur.masterPort != old.masterPort {

@@ -143,7 +143,7 @@ func names(r oracle.Reply) []string {
 			continue
 		}
 		if name, _, ok := strings.Cut(line, ":"); ok && !strings.Contains(name, "=") {
-			if !slices.Contains(extraInfoFields, name) && name != "repl_timelines" { // only once data was replicated
+			if !slices.Contains(extraInfoFields, name) && name != "repl_lineage" { // only once data was replicated
 				list = append(list, name)
 			}
 			continue

@@ -3,7 +3,6 @@ package master
 import (
 	"fmt"
 	"strconv"
-	"strings"
 	"time"
 
 	"vermilion/internal/config"
@@ -106,12 +105,8 @@ func (m *Master) InfoStream(i *infotext.Writer) {
 		state = m.guard.State().String()
 	}
 	i.Word("repl_rollback_state", state)
-	var ids []string
-	for _, timeline := range m.changes.Stream.Timelines() {
-		ids = append(ids, timeline.ID)
-	}
-	if ids != nil {
-		i.Word("repl_timelines", strings.Join(ids, " "))
+	if lineage := m.changes.Lineage(); lineage.Known() {
+		i.Word("repl_lineage", lineage.String())
 	}
 	m.persist.InfoKeptCopies(i)
 }

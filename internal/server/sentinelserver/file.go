@@ -48,7 +48,8 @@ func (s *Sentinel) timelinesPath() string { return fsys.Target(s.cfg.ConfigFile)
 
 // saveTimelines replaces the file of timelines if they have changed, so that a vote usually waits for one file only.
 func (s *Sentinel) saveTimelines(timelines sentinel.Timelines) error {
-	if maps.EqualFunc(timelines, s.savedTimelines, slices.Equal) {
+	isMissing := len(timelines) > 0 && !fsys.IsRegular(fsys.OS, s.timelinesPath())
+	if !isMissing && maps.EqualFunc(timelines, s.savedTimelines, slices.Equal) {
 		return nil
 	}
 	text, err := json.Marshal(timelines)

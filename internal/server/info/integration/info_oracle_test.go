@@ -14,7 +14,7 @@ import (
 // notCompared lists fields that are newer than the reference server, depend on its build, or exist only in Vermilion.
 var notCompared = strings.Fields(`
 	module io_thread_1 vermilion_version connected_backups
-	repl_rollback_state repl_timelines repl_kept_copies repl_kept_copies_bytes
+	repl_rollback_state repl_lineage repl_kept_copies repl_kept_copies_bytes
 	compressed_values compressed_values_plain_bytes compressed_values_bytes compression_saved_bytes
 	compression_dictionaries compression_dictionary_bytes
 	total_compressions total_decompressions compression_cpu_milliseconds decompression_cpu_milliseconds
