@@ -102,11 +102,19 @@ func TestReleasedTargetIsNotOverwritten(t *testing.T) {
 	r.awaitExit(1)
 	to.Must(t, "ACL", "SETUSER", "default", "+eval")
 	to.Must(t, "SET", "order", "paid")
+	to.Must(t, "SET", "century", "1", "EX", "3153600000")
 	from.Must(t, "SET", "order", "pending")
 
-	start(t, "--cutover", "0", source.address(), target.address()).cmd.Wait()
+	for _, option := range []string{"--replace", "--flush", "--scan"} { // as a job that retries
+		r = start(t, option, "--once", source.address(), target.address())
+		r.awaitExit(1)
+		r.awaitOutput("an earlier run has ended the transfer")
+	}
 	if got := string(to.Must(t, "GET", "order").Text); got != "paid" {
 		t.Errorf("the application's value has become %q", got)
+	}
+	if n, _ := to.Must(t, "EXISTS", "century").Int(); n != 1 {
+		t.Error("a TTL of 100 years was taken for an extended one")
 	}
 	if ttl, _ := to.Must(t, "TTL", "session").Int(); ttl <= 0 || ttl > 5000 {
 		t.Errorf("the TTL is %d s", ttl)

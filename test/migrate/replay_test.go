@@ -39,7 +39,7 @@ func TestAwkwardChanges(t *testing.T) {
 func TestCompareFieldWithLongTTL(t *testing.T) {
 	t.Parallel()
 	source, target := serve(t, oracle.Ours(t)).session(t), serve(t, oracle.Ours(t)).session(t)
-	source.run(t, "HSET h a 1 b 2; HEXPIRE h 3000000000 FIELDS 1 b")
+	source.run(t, "HSET h a 1 b 2; HEXPIRE h 8400000000 FIELDS 1 b")
 	target.run(t, "HSET h a 1")
 	start(t, "--compare", "100", source.address(), target.address()).wantProblems("the hash value differs")
 }
@@ -49,7 +49,7 @@ func TestReplaceKeepsLongTTLs(t *testing.T) {
 	t.Parallel()
 	source, target := serve(t, oracle.Ours(t)).session(t), serve(t, oracle.Ours(t)).session(t)
 	source.run(t, "SET k 1 EX 1000")
-	target.run(t, "SET own 1 EX 3153600000; HSET h f v; HEXPIRE h 3153600000 FIELDS 1 f")
+	target.run(t, "SET own 1 EX 8830080000; HSET h f v; HEXPIRE h 8830080000 FIELDS 1 f")
 	const read = "EXISTS own; HPEXPIRETIME h FIELDS 1 f"
 	want := target.run(t, read)
 	r := start(t, "--replace", source.address(), target.address())

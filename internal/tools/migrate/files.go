@@ -82,13 +82,8 @@ func (m *migration) migrateFiles() error {
 		return fmt.Errorf("target: %w", err)
 	}
 	defer s.close()
-	v, err := s.target.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
-	if err != nil {
+	if _, err := m.earlierCheckpoint(s); err != nil {
 		return err
-	}
-	if p, known := parseCheckpoint(v.Str); known && p.Released {
-		s.checkpoint = p
-		return m.resumeCleanup()
 	}
 	if err := m.begin(false); err != nil {
 		return err

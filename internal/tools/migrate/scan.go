@@ -20,11 +20,11 @@ func (m *migration) scan() error {
 	}
 	defer s.close()
 	defer m.abortPause()
-	v, err := s.target.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
+	p, err := m.earlierCheckpoint(s)
 	if err != nil {
 		return err
 	}
-	if p, known := parseCheckpoint(v.Str); known && m.ownsTarget(s.target, p) {
+	if m.ownsTarget(s.target, p) {
 		// an earlier run began with an empty target, so the next pass can overwrite or delete every key there
 		s.checkpoint, m.targetWasEmpty = p, true
 	} else if err := m.begin(false); err != nil {

@@ -1,7 +1,6 @@
 package migrate
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -163,25 +162,56 @@ func (m *migration) releaseTarget() error {
 	return nil
 }
 
-// errReleased ends a run that has found the target released by an earlier one.
-var errReleased = errors.New("an earlier run has ended the transfer, so applications may be using the target. Its " +
-	"cleanup is now complete, and nothing was copied: --compare 100 lists the differences, --flush starts over")
-
-// resumeCleanup does what an earlier run has left undone after releaseTarget. It returns errReleased if it succeeds.
+// resumeCleanup does what an earlier run has left undone after releaseTarget. It always returns an error, because the
+// source may have changed since. It keeps the checkpoints, so that a job that retries does not start a new copy.
 func (m *migration) resumeCleanup() error {
 	if err := m.restoreTTLs(); err != nil {
 		return err
 	}
-	return cmp.Or(m.deleteState(), errReleased)
+	var keys []string
+	for _, s := range m.streams {
+		s.checkpoint.TTLExtended = false
+		keys = append(keys, s.state.checkpoint())
+	}
+	if err := m.releaseTarget(); err != nil {
+		return err
+	}
+	for _, s := range m.streams {
+		if err := s.target.deleteState(s.state); err != nil {
+			return err
+		}
+	}
+	return fmt.Errorf("an earlier run has ended the transfer, so nothing was copied, and the target is ready for "+
+		"use. --compare 100 lists the differences. To allow a new copy, DEL these keys in the target: %q", keys)
 }
 
-// restoreTTLs removes ttlExtension from the target's TTLs, if they have it.
+// earlierCheckpoint returns the checkpoint that an earlier run has left for the only stream, or the zero value. If that
+// run has released the target, it returns the error of resumeCleanup.
+func (m *migration) earlierCheckpoint(s *stream) (checkpoint, error) {
+	v, err := s.target.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
+	p, known := parseCheckpoint(v.Str)
+	if err != nil || !known {
+		return checkpoint{}, err
+	}
+	if p.Released {
+		s.checkpoint = p
+		return p, m.resumeCleanup()
+	}
+	return p, nil
+}
+
+// restoreTTLs removes ttlExtension from the target's TTLs, if they have it. It starts again if the target has restarted
+// meanwhile, because the checkpoint does not show whether these changes have survived.
 func (m *migration) restoreTTLs() error {
 	if !slices.ContainsFunc(m.streams, func(s *stream) bool { return s.checkpoint.TTLExtended }) {
 		return nil
 	}
-	if err := m.shiftTTLs(m.streams[0].target, -ttlExtension); err != nil {
-		return fmt.Errorf("the target's TTLs stay extended until you run the tool again: %w", err)
+	to := m.streams[0].target
+	for before := ""; before != to.incarnation(); {
+		before = to.incarnation()
+		if err := m.shiftTTLs(to, -ttlExtension); err != nil {
+			return fmt.Errorf("the target's TTLs stay extended until you run the tool again: %w", err)
+		}
 	}
 	return nil
 }
@@ -191,7 +221,7 @@ func (m *migration) deleteState() error {
 	for _, s := range m.streams {
 		s.target.verify = nil // it would miss the deleted checkpoints
 		s.target.failOnRestart = true
-		if err := s.target.deleteState(s.state); err != nil {
+		if err := s.target.deleteState(s.state, s.state.checkpoint()); err != nil {
 			return err
 		}
 	}
@@ -319,18 +349,18 @@ func (m *migration) recopyDirty(s *stream) error {
 	return errors.Join(err, c.finish())
 }
 
-// deleteState deletes the migration's state keys from the target.
-func (c *client) deleteState(n stateKeys) error {
+// deleteState deletes the migration's state keys other than the global checkpoint, and then the given keys.
+func (c *client) deleteState(n stateKeys, keys ...string) error {
 	if c.isCluster() {
 		names := make([]string, 0, 3*crc.Slots+1)
 		for slot := range crc.Slots {
 			names = append(names, n.slot(slot), n.dirtySet(slot, true), n.chunkMarker(slot, true))
 		}
-		return c.remove(0, append(names, n.checkpoint()))
+		return c.remove(0, append(names, keys...))
 	}
 	dbs, err := c.databases()
 	for db := range dbs { // SWAPDB may have moved the state keys to any database
-		if err := c.remove(db, []string{n.dirtySet(0, false), n.chunkMarker(0, false), n.checkpoint()}); err != nil {
+		if err := c.remove(db, append([]string{n.dirtySet(0, false), n.chunkMarker(0, false)}, keys...)); err != nil {
 			return err
 		}
 	}

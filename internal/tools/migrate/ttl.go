@@ -20,10 +20,10 @@ import (
 // The extension is needed because changes can reach the target hours late, after a long copy or an interruption. A
 // session key that the source renewed in time could otherwise have expired in the target, and the next HSET would
 // recreate it with only some of its fields. The same holds for the TTLs of hash fields and set members.
-const ttlExtension = 100 * 365 * 24 * time.Hour
+const ttlExtension = 280 * 365 * 24 * time.Hour
 
-// minExtendedTTL separates extended TTLs from others. It is above the 68 years of the greatest 32-bit number of
-// seconds, which applications use for keys that should practically never expire.
+// minExtendedTTL separates extended TTLs from others. It is far above the 68 or 100 years that applications use for
+// keys that should practically never expire, so that removing the extension a second time leaves those alone.
 const minExtendedTTL = ttlExtension / 10 * 9
 
 // maxExtended is the greatest extended expiration time, in Unix ms. It lies in the year 4188, just below the limit of
