@@ -96,6 +96,12 @@ func (s *Sentinel) allowsPromotion(i *instance) bool {
 func (s *Sentinel) lacksEvidence(i *instance) bool {
 	r, m := &i.report, i.master
 	switch {
+	case r.rollbackState == "" && r.linkDownMs < 0 && m.recency(r) == 0:
+		// This replica of Redis or Valkey has not synchronized since it started. It must not win merely because the
+		// others are held to a higher standard.
+		return slices.ContainsFunc(m.replicas, func(other *instance) bool {
+			return other.report.rollbackState != "" && other.report.lineage.Known()
+		})
 	case !r.isProtected():
 		return false
 	case r.role != replicaKind && r.replicaRunID != r.runID:
@@ -134,14 +140,22 @@ func (s *Sentinel) isConfirmedFollower(i *instance) bool {
 	return (r.confirmed || !r.isProtected()) && s.matchesAddr(i.master.addr, r.masterHost, r.masterPort)
 }
 
-// supersedes reports whether replica a has writes that b lacks, and has followed the master more recently. b may then
-// be on an abandoned timeline, where neither its offset nor its working link says how current it is.
+// followsOtherServer reports whether a replica names an address that is certainly not the master's.
+func (s *Sentinel) followsOtherServer(i *instance) bool {
+	r, addr := &i.report, i.master.addr
+	_, isResolved := s.resolve(r.masterHost)
+	return r.masterPort != addr.Port || (isResolved && !s.matchesAddr(addr, r.masterHost, r.masterPort))
+}
+
+// supersedes reports whether replica a has followed the master more recently than b, whose data differs. b may then be
+// on an abandoned timeline, where neither its offset nor its working link says how current it is. The exception is a
+// replica that is ahead because its master has lost writes.
 func (s *Sentinel) supersedes(a, b *instance) bool {
 	if !b.report.isProtected() || s.isConfirmedFollower(b) {
 		return false
 	}
 	relation := b.report.lineage.Compare(a.report.lineage)
-	if relation == replication.Same || relation == replication.Ahead {
+	if relation == replication.Same || (relation == replication.Ahead && !s.followsOtherServer(b)) {
 		return false
 	}
 	lead := a.master.recency(&a.report) - a.master.recency(&b.report)
@@ -151,7 +165,7 @@ func (s *Sentinel) supersedes(a, b *instance) bool {
 // logMissingEvidence tells the operator how to use a server that was passed over for lack of evidence.
 func (s *Sentinel) logMissingEvidence(m *master) {
 	for _, r := range m.replicas {
-		if !r.down && s.lacksEvidence(r) {
+		if !r.down && r.report.isProtected() && s.lacksEvidence(r) {
 			s.env.Log(logfile.Warning, "Not promoting "+r.name+": nothing shows that it has the data of master '"+
 				m.name+"'. To allow it, send that server CONFIG SET repl-rollback-protection no.")
 		}

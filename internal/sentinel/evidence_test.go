@@ -111,6 +111,8 @@ func TestChoiceBetweenHistories(t *testing.T) {
 		{"new timeline not recorded", infoMaster + dataOld, infoElsewhere + dataForked, reluctant, 1},
 		{"current replica uses a name", infoKnown, infoConfirmed + dataRestarted, infoByName + dataCurrent, 1},
 		{"master has lost writes", infoMaster + dataRestarted, infoConfirmed + dataRestarted, infoByName + dataForked, 1},
+		{"only a former master has written", infoKnown, infoElsewhere + dataForked, infoConfirmed + dataRestarted, 1},
+		{"empty replica of Redis", "", "role:slave master_link_down_since_seconds:-1", infoFollower + dataOld, -1},
 		{"priority on one timeline", infoKnown, reluctant, infoConfirmed + dataRestarted, 1},
 		{"intact replica of a wiped master", wiped, infoConfirmed + dataUnrelated, infoFollower + dataCurrent, 1},
 		{"intact replica not ready", wiped, infoConfirmed + dataUnrelated, reluctant + " slave_priority:0", -1},
