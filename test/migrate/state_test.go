@@ -250,8 +250,15 @@ func TestElementsDoNotExpireEarly(t *testing.T) {
 	oracle.Eventually(t, "the changes", func() bool { return target.run(t, "EXISTS last")[0] == ":1" })
 	const read = "HPEXPIRETIME h FIELDS 1 f0; SPEXPIRETIME s MEMBERS 1 m"
 	want := source.run(t, read)
+	expiry := func(reply string) int64 {
+		ms, err := strconv.ParseInt(strings.Trim(reply, "*[:]"), 10, 64)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return ms
+	}
 	for i, got := range target.run(t, read) {
-		if got <= want[i] {
+		if expiry(got) <= expiry(want[i]) {
 			t.Errorf("during the migration, an element expires at %s in the target and at %s in the source", got, want[i])
 		}
 	}
