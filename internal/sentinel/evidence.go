@@ -35,12 +35,24 @@ func (r *report) isProtected() bool { return r.rollbackState != "" && r.rollback
 // recordTimelines remembers the replication IDs in the master's INFO. A dataset that is unrelated to the recorded one,
 // as after a wipe, counts only once the master has stopped waiting for replicas that have the earlier one.
 func (s *Sentinel) recordTimelines(m *master) {
+	m.recordOwnTimeline()
 	isOtherDataset := len(m.timelines) > 0 && m.recency(&m.report) == 0
 	if isOtherDataset && m.report.mayYield() {
 		return
 	}
 	if m.addTimelines(m.report.history()) {
 		s.save()
+	}
+}
+
+// recordOwnTimeline remembers the replication ID under which the master writes.
+func (m *master) recordOwnTimeline() {
+	id := m.report.lineage.Current().ID
+	if m.report.role != masterKind {
+		m.ownTimelines = nil
+	} else if id != "" && !slices.Contains(m.ownTimelines, id) {
+		m.ownTimelines = append(m.ownTimelines, strings.Clone(id))
+		m.ownTimelines = m.ownTimelines[max(len(m.ownTimelines)-maxTimelines, 0):]
 	}
 }
 
@@ -140,11 +152,11 @@ func (s *Sentinel) isConfirmedFollower(i *instance) bool {
 	return (r.confirmed || !r.isProtected()) && s.matchesAddr(i.master.addr, r.masterHost, r.masterPort)
 }
 
-// followsOtherServer reports whether a replica names an address that is certainly not the master's.
-func (s *Sentinel) followsOtherServer(i *instance) bool {
-	r, addr := &i.report, i.master.addr
-	_, isResolved := s.resolve(r.masterHost)
-	return r.masterPort != addr.Port || (isResolved && !s.matchesAddr(addr, r.masterHost, r.masterPort))
+// continues reports whether the writes that replica b has beyond those of a belong to the master's history. They do if
+// they are on a's timeline, or if the master has written them itself, and lost them in a restart.
+func (m *master) continues(b, a *report) bool {
+	id := b.lineage.Current().ID
+	return id == a.lineage.Current().ID || slices.Contains(m.ownTimelines, id)
 }
 
 // supersedes reports whether replica a has followed the master more recently than b, whose data differs. b may then be
@@ -155,7 +167,7 @@ func (s *Sentinel) supersedes(a, b *instance) bool {
 		return false
 	}
 	relation := b.report.lineage.Compare(a.report.lineage)
-	if relation == replication.Same || (relation == replication.Ahead && !s.followsOtherServer(b)) {
+	if relation == replication.Same || (relation == replication.Ahead && a.master.continues(&b.report, &a.report)) {
 		return false
 	}
 	lead := a.master.recency(&a.report) - a.master.recency(&b.report)

@@ -26,7 +26,7 @@ const (
 	dataUnrelated = "repl_lineage:700,0,C:700 slave_repl_offset:700 "
 
 	infoKnown = infoMaster + dataCurrent
-	// An empty reply leaves a Sentinel as after a restart: with the recorded timelines, but without a report.
+	// An empty reply leaves a Sentinel as after a restart or failover: with the recorded timelines, but no report.
 	infoRecorded = infoKnown + ";"
 )
 
@@ -41,6 +41,9 @@ func choose(t *testing.T, master string, replicas ...string) int {
 			s.applyInfo(i, strings.ReplaceAll(info, " ", "\r\n"))
 			if info == "" {
 				i.report = report{}
+				if i.kind == masterKind {
+					s.reset(i.master, true)
+				}
 			}
 		}
 	}
@@ -99,8 +102,10 @@ func TestPromotionNeedsEvidence(t *testing.T) {
 
 func TestChoiceBetweenHistories(t *testing.T) {
 	const (
-		wiped     = infoRecorded + infoWatching + dataUnrelated
-		reluctant = infoConfirmed + dataCurrent + "slave_priority:200"
+		wiped      = infoRecorded + infoWatching + dataUnrelated
+		rolledBack = infoMaster + dataOld + ";" + infoMaster + dataRestarted
+		replaced   = infoMaster + dataOld + ";;" + infoMaster + dataRestarted
+		reluctant  = infoConfirmed + dataCurrent + "slave_priority:200"
 	)
 	for _, test := range []struct {
 		name, master, first, second string
@@ -110,7 +115,9 @@ func TestChoiceBetweenHistories(t *testing.T) {
 		{"abandoned timeline that names the master", infoKnown, infoFollower + dataForked, reluctant, 1},
 		{"new timeline not recorded", infoMaster + dataOld, infoElsewhere + dataForked, reluctant, 1},
 		{"current replica uses a name", infoKnown, infoConfirmed + dataRestarted, infoByName + dataCurrent, 1},
-		{"master has lost writes", infoMaster + dataRestarted, infoConfirmed + dataRestarted, infoByName + dataForked, 1},
+		{"master has lost writes", rolledBack, infoConfirmed + dataRestarted, infoByName + dataForked, 1},
+		{"fork that names an unknown host", replaced, infoByName + dataForked, infoConfirmed + dataRestarted, 1},
+		{"fork that was pointed at the master", infoKnown, infoFollower + dataForked, infoConfirmed + dataRestarted, 1},
 		{"only a former master has written", infoKnown, infoElsewhere + dataForked, infoConfirmed + dataRestarted, 1},
 		{"empty replica of Redis", "", "role:slave master_link_down_since_seconds:-1", infoFollower + dataOld, -1},
 		{"priority on one timeline", infoKnown, reluctant, infoConfirmed + dataRestarted, 1},

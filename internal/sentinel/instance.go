@@ -99,6 +99,7 @@ type master struct {
 	voteUnsaved     bool // the local Sentinel's vote is not on disk yet
 	failover        failover
 	timelines       []string // the replication IDs of this master and its predecessors; see evidence.go
+	ownTimelines    []string // those under which it was seen to write since the last failover
 }
 
 // renaming is a command that has another name on the master and its replicas; see rename-command.
@@ -252,6 +253,7 @@ func (s *Sentinel) reset(m *master, keepSentinels bool) {
 	m.objectivelyDown = false
 	m.rebootedSince = 0
 	m.yieldingSince = 0
+	m.ownTimelines = nil
 	m.vote.leader, m.runID = "", ""
 	m.failover = failover{}
 	m.report.masterHost = ""
