@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bytes"
+	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -118,6 +119,54 @@ func TestReleasedTargetIsNotOverwritten(t *testing.T) {
 	}
 	if ttl, _ := to.Must(t, "TTL", "session").Int(); ttl <= 0 || ttl > 5000 {
 		t.Errorf("the TTL is %d s", ttl)
+	}
+}
+
+// A cleanup that is interrupted and repeated changes each TTL once, however long it is.
+func TestRepeatedCleanupKeepsLongTTLs(t *testing.T) {
+	t.Parallel()
+	const year = 365 * 24 * 3600
+	lifetimes := []int64{year, 260 * year, 290 * year, 1000 * year, 1080 * year, 2000 * year, 9000 * year}
+	source, target := serve(t, oracle.Ours(t)), serve(t, oracle.Ours(t))
+	from, to := source[0].Client(t), target[0].Client(t)
+	for _, seconds := range lifetimes {
+		from.Must(t, "SET", fmt.Sprint(seconds), "1", "EX", fmt.Sprint(seconds))
+	}
+	r := start(t, source.address(), target.address())
+	r.awaitOutput("replicating changes")
+	to.Must(t, "ACL", "SETUSER", "default", "-unlink") // the step after the TTLs fails
+	r.cmd.Process.Signal(syscall.SIGUSR1)
+	r.awaitExit(1)
+	to.Must(t, "ACL", "SETUSER", "default", "+unlink")
+	r = start(t, source.address(), target.address())
+	r.awaitExit(1)
+	r.awaitOutput("an earlier run has ended the transfer")
+
+	for _, want := range lifetimes {
+		got, _ := to.Must(t, "TTL", fmt.Sprint(want)).Int()
+		isPostponed := want == 1080*year || want == 2000*year
+		if got < want-year/2 || (got > want+1 && !isPostponed) {
+			t.Errorf("a TTL of %d years has become %d s", want/year, got)
+		}
+	}
+}
+
+// Expiration times in the range that the tool reserves, or at its edge, cost no key and count as no difference.
+func TestReservedTTLs(t *testing.T) {
+	t.Parallel()
+	const reservedFrom, keys = 35_000_000_000_000, 2000
+	source, target := serve(t, oracle.Ours(t)), serve(t, oracle.Ours(t))
+	from := source[0].Client(t)
+	from.Must(t, "SET", "k", "1", "PXAT", "40000000000000")
+	from.Must(t, "HSETEX", "h", "PXAT", "35100000000000", "FIELDS", "1", "f", "v")
+	to := target[0].Client(t)
+	for i := range keys {
+		to.Must(t, "SET", fmt.Sprint(i), "1", "PXAT", fmt.Sprint(reservedFrom+i%4))
+	}
+	start(t, "--replace", "--cutover", "1mb", "--pause", "1m", "--verify", "100", source.address(), target.address()).
+		awaitExit(0)
+	if n, _ := to.Must(t, "DBSIZE").Int(); n != keys+2 {
+		t.Errorf("the target has %d keys, want %d", n, keys+2)
 	}
 }
 

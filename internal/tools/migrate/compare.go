@@ -153,8 +153,9 @@ func (m *migration) keyDifference(src, dst *dumpedKey, toleranceMs int64) string
 	}
 	dstTTL := dst.ttl
 	// While a migration is running, the target's TTLs include ttlExtension, which does not count as a difference.
-	if unextended := dstTTL - ttlExtension.Milliseconds(); src.ttl >= 0 && abs(src.ttl-unextended) <= toleranceMs {
-		dstTTL = unextended
+	now := time.Now().UnixMilli()
+	if src.ttl >= 0 && src.ttl < maxExtended && abs(extended(now+src.ttl)-now-dstTTL) <= toleranceMs {
+		dstTTL = src.ttl
 	}
 	switch {
 	case (src.ttl < 0) != (dstTTL < 0) || abs(src.ttl-dstTTL) > toleranceMs:
@@ -190,8 +191,8 @@ func valueDifference(src, dst resp.Value, from capabilities) string {
 		return fmt.Sprintf("type is %s in the source and %s in the target", name, dstName)
 	}
 	now := time.Now()
-	want, err := digestOf(a, now, 0)
-	got, dstErr := digestOf(b, now, 0)
+	want, err := digestOf(a, now, false)
+	got, dstErr := digestOf(b, now, false)
 	if err = errors.Join(err, dstErr); err != nil {
 		return err.Error()
 	}
@@ -200,7 +201,7 @@ func valueDifference(src, dst resp.Value, from capabilities) string {
 		return ""
 	}
 	if got.ttls != 0 { // they include ttlExtension while a migration is running
-		if got, err = digestOf(b, now, ttlExtension); err == nil && want.difference(got, from) == "" {
+		if got, err = digestOf(b, now, true); err == nil && want.difference(got, from) == "" {
 			return ""
 		}
 	}

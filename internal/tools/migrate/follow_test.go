@@ -121,7 +121,7 @@ func TestChanges(t *testing.T) {
 
 // TTLs are extended in every time unit. A relative TTL counts from when the source sent the command.
 func TestExtendTTL(t *testing.T) {
-	ms, s := ttlExtension.Milliseconds(), int64(ttlExtension.Seconds())
+	ms, s := ttlExtension, ttlExtension/1000
 	for line, want := range map[string]string{
 		"pexpireat k 5":                fmt.Sprint("pexpireat k ", ms+5),
 		"expireat k 5":                 fmt.Sprint("expireat k ", s+5),
@@ -136,6 +136,9 @@ func TestExtendTTL(t *testing.T) {
 		"hsetex k fields 1 px 5":       "hsetex k fields 1 px 5",
 		"msetex 2 k v px 5 pxat 5":     fmt.Sprint("msetex 2 k v px 5 pxat ", ms+5),
 		"json.set k $ 1 pxat 5":        fmt.Sprint("json.set k $ 1 pxat ", ms+5),
+		"restore k 5 x ABSTTL":         fmt.Sprint("restore k ", ms+5, " x ABSTTL"),
+		"restore k 5000 x":             fmt.Sprint("restore k ", ms+2000, " x"),
+		"pexpireat k 40000000000000":   fmt.Sprint("pexpireat k ", maxExtended),
 		"persist k":                    "persist k",
 	} {
 		args := bytes.Fields([]byte(line))

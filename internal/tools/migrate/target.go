@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"vermilion/internal/base/crc"
 )
@@ -271,7 +270,7 @@ func (c *client) evicted() (n int64, err error) {
 	return n, nil
 }
 
-// protectLongTTLs extends those TTLs of the target's own keys that the cutover would take for extended ones. It does
+// protectLongTTLs postpones the expiration times of the target's own keys that are in the reserved range. It does
 // nothing if an earlier run of the same migration has left its checkpoint, and so has done that already.
 func (m *migration) protectLongTTLs(s *stream) error {
 	key := s.state.checkpoint()
@@ -282,12 +281,12 @@ func (m *migration) protectLongTTLs(s *stream) error {
 	return m.shiftTTLs(s.target, ttlExtension)
 }
 
-// shiftTTLs adds delta to the TTLs that look extended, in all databases in scope.
-func (m *migration) shiftTTLs(to *client, delta time.Duration) error {
+// shiftTTLs adds deltaMs to the expiration times in the reserved range, in all databases in scope.
+func (m *migration) shiftTTLs(to *client, deltaMs int64) error {
 	dbs, err := to.databases()
 	for db, size := range dbs {
 		if _, ok := m.Scope.source(db); ok && size.expires+size.elementExpires > 0 {
-			if err := to.shiftTTLs(db, size.elementExpires > 0, delta); err != nil {
+			if err := to.shiftTTLs(db, size.elementExpires > 0, deltaMs); err != nil {
 				return err
 			}
 		}

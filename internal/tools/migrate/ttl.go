@@ -13,30 +13,46 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-// ttlExtension is added to every expiration time in the target during the migration, so that the target does not expire
-// keys itself. As on a replica, a key is deleted when the source expires it and propagates a DEL. The cutover removes
-// the extension from every TTL that is long enough to have it.
+// ttlExtension is the number of ms added to every expiration time in the target during the migration, so that the
+// target does not expire keys itself. As on a replica, a key is deleted when the source expires it and propagates a
+// DEL. The cutover removes the extension.
 //
 // The extension is needed because changes can reach the target hours late, after a long copy or an interruption. A
 // session key that the source renewed in time could otherwise have expired in the target, and the next HSET would
 // recreate it with only some of its fields. The same holds for the TTLs of hash fields and set members.
-const ttlExtension = 280 * 365 * 24 * time.Hour
+const ttlExtension = reservedFrom + clockMargin
 
-// minExtendedTTL separates extended TTLs from others. It is far above the 68 or 100 years that applications use for
-// keys that should practically never expire, so that removing the extension a second time leaves those alone.
-const minExtendedTTL = ttlExtension / 10 * 9
+// Extended times lie in a range of Unix ms that is reserved for them: the years 3079 to 4188. Removing the extension
+// takes a time out of that range, so an interrupted cutover can be repeated. A time that is in the range to begin with
+// is postponed to its end.
+const (
+	reservedFrom int64 = 35_000_000_000_000
+	reservedTo         = reservedFrom + ttlExtension
+	maxExtended        = reservedTo + clockMargin // just below the limit of Redis for hash fields
 
-// maxExtended is the greatest extended expiration time, in Unix ms. It lies in the year 4188, just below the limit of
-// Redis for hash fields. Later times need no extension, which could overflow, and the cutover leaves them alone.
-const maxExtended = 70_000_000_000_000
+	// clockMargin covers the difference between the clocks of the tool and the target, which may only report TTLs.
+	clockMargin int64 = 100 * 24 * 3600 * 1000
+)
 
-// extended adds ttlExtension to an expiration time in Unix ms, unless the result would exceed maxExtended.
+// extended adds ttlExtension to an expiration time in Unix ms, up to maxExtended. It never reverses the order of two
+// times, on which the options GT and LT depend.
 func extended(expireMs int64) int64 {
-	if expireMs > maxExtended-ttlExtension.Milliseconds() {
-		return expireMs
+	if expireMs >= reservedFrom {
+		return max(expireMs, maxExtended)
 	}
-	return expireMs + ttlExtension.Milliseconds()
+	return expireMs + ttlExtension
 }
+
+// unextended removes ttlExtension from an expiration time in Unix ms, if it has it.
+func unextended(expireMs int64) int64 {
+	if expireMs >= reservedFrom && expireMs < reservedTo {
+		return expireMs - ttlExtension
+	}
+	return expireMs
+}
+
+// afterCutover returns the expiration time that the target ends up with, for one of the source. Both are in Unix ms.
+func afterCutover(expireMs int64) int64 { return unextended(extended(expireMs)) }
 
 // hasElementTTLs reports whether t is an encoding for hashes or sets whose elements can expire.
 func hasElementTTLs(t rdb.Type) bool {
@@ -62,38 +78,53 @@ func restoresElementTTLs(payload []byte) bool {
 // received. Redis before 7.0 propagates relative TTLs unchanged; age is subtracted from those, so that the delay does
 // not postpone the expiration.
 func extendTTL(name string, args [][]byte, age time.Duration) {
-	add := func(at int, unit, delta time.Duration) {
-		limit := (maxExtended - ttlExtension.Milliseconds()) / unit.Milliseconds()
-		if n, ok := num.ParseInt(args[at]); ok && n > 0 && n <= limit {
-			args[at] = num.AppendInt(nil, n+int64(delta/unit))
-		}
+	absolute := func(at int, unit time.Duration) { args[at] = extendArgument(args[at], unit, 0, 0) }
+	relative := func(at int, unit time.Duration) {
+		args[at] = extendArgument(args[at], unit, time.Now().UnixMilli(), age)
 	}
 	switch name {
-	case "pexpireat", "hpexpireat", "spexpireat", "restore":
-		add(2, time.Millisecond, ttlExtension)
+	case "pexpireat", "hpexpireat", "spexpireat":
+		absolute(2, time.Millisecond)
 	case "expireat":
-		add(2, time.Second, ttlExtension)
+		absolute(2, time.Second)
 	case "pexpire", "psetex":
-		add(2, time.Millisecond, ttlExtension-age)
+		relative(2, time.Millisecond)
 	case "expire", "setex":
-		add(2, time.Second, ttlExtension-age)
+		relative(2, time.Second)
+	case "restore":
+		if slices.ContainsFunc(args[3:], func(arg []byte) bool { return bytes.EqualFold(arg, []byte("absttl")) }) {
+			absolute(2, time.Millisecond)
+		} else {
+			relative(2, time.Millisecond)
+		}
 	}
 	for i := ttlOptionsAt(name, args); i+1 < len(args); i++ {
 		switch string(bytes.ToUpper(args[i])) {
 		case "PX":
-			add(i+1, time.Millisecond, ttlExtension-age)
+			relative(i+1, time.Millisecond)
 		case "PXAT":
-			add(i+1, time.Millisecond, ttlExtension)
+			absolute(i+1, time.Millisecond)
 		case "EX":
-			add(i+1, time.Second, ttlExtension-age)
+			relative(i+1, time.Second)
 		case "EXAT":
-			add(i+1, time.Second, ttlExtension)
+			absolute(i+1, time.Second)
 		case "FIELDS", "MEMBERS": // the rest is data
 		default:
 			continue
 		}
 		return
 	}
+}
+
+// extendArgument subtracts age from a time that counts units since originMs, a Unix time, and then extends it.
+func extendArgument(arg []byte, unit time.Duration, originMs int64, age time.Duration) []byte {
+	unitMs := unit.Milliseconds()
+	n, ok := num.ParseInt(arg)
+	if !ok || n <= 0 || n > maxExtended/unitMs {
+		return arg
+	}
+	expireMs := extended(originMs + n*unitMs - age.Milliseconds())
+	return num.AppendInt(nil, (expireMs-originMs)/unitMs)
 }
 
 // ttlOptionsAt returns the index of the first option of a command that accepts PXAT and similar options, and len(args)
@@ -114,28 +145,29 @@ func ttlOptionsAt(name string, args [][]byte) int {
 	return len(args)
 }
 
-// shiftTTLScript adds ARGV[1] to the long TTLs of keys. Applications may already be using the target, so each TTL
-// must be read and updated atomically, which a script ensures.
+// shiftTTLScript adds ARGV[1] to the TTLs from ARGV[2] to ARGV[3], up to ARGV[4]. Applications may already be using the
+// target, so each TTL must be read and updated atomically, which a script ensures.
 const shiftTTLScript = `for _, key in ipairs(KEYS) do
 	local ttl = redis.call('PTTL', key)
-	if ttl > tonumber(ARGV[2]) and ttl <= tonumber(ARGV[3]) then
-		redis.call('PEXPIRE', key, string.format('%.0f', ttl + ARGV[1]))
+	if ttl >= tonumber(ARGV[2]) and ttl < tonumber(ARGV[3]) then
+		redis.call('PEXPIRE', key, string.format('%.0f', math.min(ttl + ARGV[1], tonumber(ARGV[4]))))
 	end
 end`
 
-// shiftElementsScript is like shiftTTLScript for some elements of one hash or set. It takes and returns a cursor.
-// ARGV[2] and ARGV[5] are Unix times in milliseconds.
+// shiftElementsScript is like shiftTTLScript for some elements of one hash or set, but with Unix times. It takes a
+// cursor in ARGV[5], and returns the next one. ARGV[6] says whether set members can expire.
 const shiftElementsScript = `local key = KEYS[1]
-local kind = ({hash = {'H', 'FIELDS', 2}, set = ARGV[4] == 'true' and {'S', 'MEMBERS', 1}})[redis.call('TYPE', key).ok]
+local kind = ({hash = {'H', 'FIELDS', 2}, set = ARGV[6] == 'true' and {'S', 'MEMBERS', 1}})[redis.call('TYPE', key).ok]
 if not kind then
 	return '0'
 end
 local prefix, keyword, step = unpack(kind)
-local cursor, elements = unpack(redis.call(prefix .. 'SCAN', key, ARGV[3], 'COUNT', 100))
+local cursor, elements = unpack(redis.call(prefix .. 'SCAN', key, ARGV[5], 'COUNT', 100))
 for i = 1, #elements, step do
 	local at = redis.call(prefix .. 'PEXPIRETIME', key, keyword, 1, elements[i])[1]
-	if at > tonumber(ARGV[2]) and at <= tonumber(ARGV[5]) then
-		redis.call(prefix .. 'PEXPIREAT', key, string.format('%.0f', at + ARGV[1]), keyword, 1, elements[i])
+	if at >= tonumber(ARGV[2]) and at < tonumber(ARGV[3]) then
+		at = math.min(at + ARGV[1], tonumber(ARGV[4]))
+		redis.call(prefix .. 'PEXPIREAT', key, string.format('%.0f', at), keyword, 1, elements[i])
 	end
 end
 return cursor`
@@ -143,14 +175,14 @@ return cursor`
 // shiftTTLBatch is the number of keys per script call. It limits how long other clients are blocked.
 const shiftTTLBatch = 100
 
-// shiftTTLs adds delta to the TTLs that look extended, for all keys of a database and, if withElements is set, for
-// their elements.
-func (c *client) shiftTTLs(db int, withElements bool, delta time.Duration) error {
+// shiftTTLs adds deltaMs to the expiration times in the reserved range, for all keys of a database and, if withElements
+// is set, for their elements.
+func (c *client) shiftTTLs(db int, withElements bool, deltaMs int64) error {
 	return c.scan(db, "", func(keys []string) error {
 		for chunk := range slices.Chunk(keys, shiftTTLBatch) {
-			err := c.shiftKeyTTLs(db, chunk, delta)
+			err := c.shiftKeyTTLs(db, chunk, deltaMs)
 			if err == nil && withElements {
-				err = c.shiftElementTTLs(db, chunk, delta)
+				err = c.shiftElementTTLs(db, chunk, deltaMs)
 			}
 			if err != nil {
 				return fmt.Errorf("adjusting the TTLs of database %d: %w", db, err)
@@ -160,22 +192,29 @@ func (c *client) shiftTTLs(db int, withElements bool, delta time.Duration) error
 	})
 }
 
-// maxShifted returns the greatest expiration time to which shiftTTLs adds delta, in Unix ms.
-func maxShifted(delta time.Duration) int64 { return maxExtended - max(delta, 0).Milliseconds() }
+// shiftArguments returns the first four arguments of the scripts, with times that count from originMs.
+func shiftArguments(deltaMs, originMs int64) (args []string) {
+	from := reservedFrom
+	if deltaMs < 0 {
+		from += clockMargin / 2 // a time that only just escaped being postponed must not be taken for an extended one
+	}
+	for _, n := range []int64{deltaMs, from - originMs, reservedTo - originMs, maxExtended - originMs} {
+		args = append(args, strconv.FormatInt(n, 10))
+	}
+	return args
+}
 
-func milliseconds(d time.Duration) string { return strconv.FormatInt(d.Milliseconds(), 10) }
-
-func (c *client) shiftKeyTTLs(db int, keys []string, delta time.Duration) error {
+func (c *client) shiftKeyTTLs(db int, keys []string, deltaMs int64) error {
 	bySlot := map[int][]string{}
 	for _, key := range keys {
 		slot := c.slot([]byte(key))
 		bySlot[slot] = append(bySlot[slot], key)
 	}
-	maxTTL := strconv.FormatInt(maxShifted(delta)-time.Now().UnixMilli(), 10)
+	shift := shiftArguments(deltaMs, time.Now().UnixMilli())
 	var reqs []*request
 	for _, keys := range bySlot {
 		args := append([]string{"EVAL", shiftTTLScript, strconv.Itoa(len(keys))}, keys...)
-		args = append(args, milliseconds(delta), milliseconds(minExtendedTTL), maxTTL)
+		args = append(args, shift...)
 		reqs = append(reqs, c.command(keys[0], args...))
 	}
 	if err := c.do(db, reqs...); err != nil {
@@ -189,13 +228,13 @@ func (c *client) shiftKeyTTLs(db int, keys []string, delta time.Duration) error 
 	return nil
 }
 
-func (c *client) shiftElementTTLs(db int, keys []string, delta time.Duration) error {
-	threshold := strconv.FormatInt(time.Now().Add(minExtendedTTL).UnixMilli(), 10)
+func (c *client) shiftElementTTLs(db int, keys []string, deltaMs int64) error {
+	shift := shiftArguments(deltaMs, 0)
 	cursors := map[string]string{}
 	for len(keys) > 0 {
 		replies, err := c.each(db, keys, func(key string) []string {
-			return []string{"EVAL", shiftElementsScript, "1", key, milliseconds(delta), threshold,
-				cmp.Or(cursors[key], "0"), strconv.FormatBool(c.memberTTLs), strconv.FormatInt(maxShifted(delta), 10)}
+			args := append([]string{"EVAL", shiftElementsScript, "1", key}, shift...)
+			return append(args, cmp.Or(cursors[key], "0"), strconv.FormatBool(c.memberTTLs))
 		})
 		if err != nil {
 			return err
