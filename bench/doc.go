@@ -1,12 +1,12 @@
 // Bench compares Vermilion with Redis 8.8 and Valkey 9.1, which test/install-servers installs. It prints Markdown
-// tables, and writes the tables and charts of docs/benchmarks.md.
+// tables, and writes the tables and charts of docs/reference/benchmarks.md.
 //
-//	go run ./bench memory commands                   print two sections; -h lists them all
-//	go run ./bench -out docs/benchmarks.md           measure the default sections again, in about ten minutes
-//	go run ./bench -out docs/benchmarks.md memory    replace one section of the page, and its chart
-//	go run ./bench -out docs/benchmarks.md scale     measure 30 million keys, in about 13 minutes and 12 GB
-//	go run ./bench -server /path/to/redis-server     compare with another server
-//	go run ./bench -quick                            check that the measurements work; the figures mean little
+//	go run ./bench memory commands                             print two sections; -h lists them all
+//	go run ./bench -out docs/reference/benchmarks.md           measure the default sections, in ten minutes
+//	go run ./bench -out docs/reference/benchmarks.md memory    replace one section of the page, and its chart
+//	go run ./bench -out docs/reference/benchmarks.md scale     measure 30 million keys, in 13 minutes and 12 GB
+//	go run ./bench -server /path/to/redis-server               compare with another server
+//	go run ./bench -quick                                      check only that the measurements work
 //
 // The main metric is the server's CPU time per command. Bench reads the kernel's CPU clock for the server process
 // before and after each run of redis-benchmark. The clock has nanosecond resolution and includes threads that have

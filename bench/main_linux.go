@@ -22,7 +22,7 @@ type section struct {
 	measure func(*bench) ([]*table, error)
 }
 
-// pageSections are the sections of docs/benchmarks.md that run by default.
+// pageSections are the sections of docs/reference/benchmarks.md that run by default.
 var pageSections = []section{
 	{"memory", measureMemory},
 	{"idle", measureIdle},

@@ -84,7 +84,7 @@ var cacheLoads = []cacheLoad{
 	{name: "group, text index", group: true, setup: textIndex, argv: textDocument},
 }
 
-// measureResident measures the figures behind the sizing rule in docs/tuning.md.
+// measureResident measures the figures behind the sizing rule in docs/operations/tuning.md.
 func measureResident(b *bench) ([]*table, error) {
 	limit := max(size(b, 64), 16) // MiB
 	t := &table{caption: fmt.Sprintf("The server has `maxmemory %dmb` and `allkeys-lru`. One client writes until the "+

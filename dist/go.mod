@@ -1,6 +1,6 @@
 module vermilion/dist
 
-// nfpm requires this patch release. docs/install.md names it too.
+// nfpm requires this patch release. docs/getting-started/install.md names it too.
 go 1.26.4
 
 require (

@@ -5,5 +5,5 @@ import _ "embed" // the pages
 
 // Configuration is the page about redis.conf, which has a table row for each parameter.
 //
-//go:embed configuration.md
+//go:embed reference/configuration.md
 var Configuration string

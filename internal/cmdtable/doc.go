@@ -2,8 +2,8 @@
 //
 // A row holds everything about a command except its handler: name, arity, flags, ACL categories, key positions, lock
 // class, propagation rule and documentation. The server, Sentinel, redis-cli and the tests share these rows. COMMAND,
-// COMMAND DOCS, ACL CAT, the help of redis-cli and the reference in docs/commands are generated from them. Handlers are
-// bound to rows by name.
+// COMMAND DOCS, ACL CAT, the help of redis-cli and the reference in docs/reference/commands are generated from them.
+// Handlers are bound to rows by name.
 //
 //	family files      build (once)                     used as
 //	string.go  ─┐                                  ┌─> Lookup(name)      10 ns, per command

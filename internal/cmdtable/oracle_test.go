@@ -405,7 +405,7 @@ func TestOracleGetKeysRandom(t *testing.T) {
 				line = append(line, slices.Repeat([]string{"k"}, r.Arity-len(line))...)
 			}
 			if seed != 0 && r.Search == SearchSort && storesIntoOption(line) {
-				continue // we may differ on purpose, see docs/differences.md; the lines of seed 0 all agree
+				continue // we may differ on purpose, see docs/reference/differences.md; the lines of seed 0 all agree
 			}
 			compareKeys(t, o, 3, line)
 		}

@@ -3,7 +3,7 @@ package config
 import "vermilion/internal/base/collation"
 
 // Config holds the current value of every parameter. Each field is named after its parameter (maxmemory-policy is
-// MaxmemoryPolicy); docs/configuration.md describes them in full. Use Defaults or Load to create a Config.
+// MaxmemoryPolicy); docs/reference/configuration.md describes them in full. Use Defaults or Load to create a Config.
 //
 // Fields are written only by Load, before the server starts, and by Set, while the gate (the global big-reader lock) is
 // held exclusively. Event loops can therefore read them without locks or atomics.

@@ -9,7 +9,8 @@ import (
 	"testing"
 )
 
-// TestMonitoringPage checks that every INFO field and log line named in docs/monitoring.md occurs in the server's code.
+// TestMonitoringPage checks that every INFO field and log line named in docs/operations/monitoring.md occurs in the
+// server's code.
 func TestMonitoringPage(t *testing.T) {
 	var code strings.Builder
 	for _, dir := range []string{"server", "replication", "base/process"} {
@@ -25,7 +26,7 @@ func TestMonitoringPage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	fields := fieldsNamed(readDoc(t, "../../docs/monitoring.md"))
+	fields := fieldsNamed(readDoc(t, "../../docs/operations/monitoring.md"))
 	if len(fields) < 30 {
 		t.Fatalf("found only the fields %q in the page, want at least 30", fields)
 	}

@@ -16,7 +16,7 @@ import (
 )
 
 // page is the documentation of the parameters.
-const page = "../../docs/configuration.md"
+const page = "../../docs/reference/configuration.md"
 
 // pageRow is a row of the page's tables.
 type pageRow struct{ names, values, initial, runtime, meaning string }

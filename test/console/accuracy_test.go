@@ -206,7 +206,7 @@ func TestKeyPermissions(t *testing.T) {
 // The read-only user that the documentation recommends can use these views and is offered no write actions.
 func TestDocumentedReadOnlyUser(t *testing.T) {
 	t.Parallel()
-	text, err := os.ReadFile("../../docs/console.md")
+	text, err := os.ReadFile("../../docs/operations/console.md")
 	if err != nil {
 		t.Fatal(err)
 	}

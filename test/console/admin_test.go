@@ -68,7 +68,7 @@ func TestLatency(t *testing.T) {
 	p.sees("up to ")
 }
 
-// maxmemoryDescription is the start of the text that the configuration view takes from docs/configuration.md.
+// maxmemoryDescription is the start of the text that the configuration view takes from docs/reference/configuration.md.
 var maxmemoryDescription = regexp.MustCompile("(?m)^\\| `maxmemory` .*\\| ([\\w ]+)[^|]*\\|$").
 	FindStringSubmatch(docs.Configuration)[1]
 

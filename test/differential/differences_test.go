@@ -27,7 +27,8 @@ import (
 )
 
 // This file has one test for each intentional difference from Redis, with the reason. The two maps below list what the
-// table-driven comparisons must skip as a result. The differences are documented for users in docs/differences.md.
+// table-driven comparisons must skip as a result. The differences are documented for users in
+// docs/reference/differences.md.
 
 // wantedInfo lists the INFO fields that only one server has.
 var wantedInfo = map[string]bool{}
@@ -173,7 +174,7 @@ func TestDiffDocs(t *testing.T) {
 	}
 }
 
-// docs/differences.md names every TestDiff function, and no test that does not exist.
+// docs/reference/differences.md names every TestDiff function, and no test that does not exist.
 func TestDifferencesAreDocumented(t *testing.T) {
 	var source []byte
 	files, _ := filepath.Glob("*differences_test.go") // the pattern is valid
@@ -184,7 +185,7 @@ func TestDifferencesAreDocumented(t *testing.T) {
 		}
 		source = append(source, text...)
 	}
-	page, err := os.ReadFile("../../docs/differences.md")
+	page, err := os.ReadFile("../../docs/reference/differences.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -199,7 +200,8 @@ func TestDifferencesAreDocumented(t *testing.T) {
 	slices.Sort(told)
 	told = slices.Compact(told)
 	if !slices.Equal(tests, told) {
-		t.Errorf("docs/differences.md names %s; the tests are %s", strings.Join(told, " "), strings.Join(tests, " "))
+		t.Errorf("docs/reference/differences.md names %s; the tests are %s",
+			strings.Join(told, " "), strings.Join(tests, " "))
 	}
 }
 

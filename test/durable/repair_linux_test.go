@@ -88,7 +88,7 @@ func TestCrashWhileApplying(t *testing.T) {
 	g.AwaitSameDigest(t)
 }
 
-// This follows "No node has intact data" in docs/troubleshooting.md.
+// This follows "No node has intact data" in docs/operations/troubleshooting.md.
 func TestEntryThatNoNodeCanApply(t *testing.T) {
 	t.Parallel()
 	g := grouptest.Start(t, grouptest.Options{})

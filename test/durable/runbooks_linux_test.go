@@ -13,7 +13,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// The tests in this file follow the runbooks of docs/durable-cluster.md.
+// The tests in this file follow the runbooks of docs/operations/durable-cluster.md.
 
 // clusterCLI runs redis-cli --cluster, and returns its output and whether it has succeeded.
 func clusterCLI(t *testing.T, password string, args ...string) (output string, ok bool) {

@@ -9,7 +9,7 @@ import (
 	"vermilion/test/oracle"
 )
 
-// The commands of "Recovering keys from a kept copy" in docs/replication.md.
+// The commands of "Recovering keys from a kept copy" in docs/operations/replication.md.
 func TestRecoverKeys(t *testing.T) {
 	t.Setenv("REDIS_MIGRATE_TARGET_PASSWORD", "secret")
 	dir := t.TempDir()

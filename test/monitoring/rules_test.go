@@ -21,7 +21,7 @@ const (
 	root          = "../../"
 	rulesFile     = root + "dist/helm/vermilion/files/alerts.yaml"
 	dashboardFile = root + "dist/helm/vermilion/files/dashboard.json"
-	runbooks      = "docs/alerts.md"
+	runbooks      = "docs/operations/alerts.md"
 )
 
 func check(t *testing.T, err error) {
@@ -129,7 +129,7 @@ func TestRunbooks(t *testing.T) {
 	for _, link := range regexp.MustCompile(`\]\(([\w-]+\.md)?#([^)]+)\)`).FindAllStringSubmatch(page, -1) {
 		path := root + runbooks
 		if link[1] != "" {
-			path = root + "docs/" + link[1]
+			path = root + "docs/operations/" + link[1]
 		}
 		if !slices.Contains(anchors(t, path), link[2]) {
 			t.Errorf("%s links to %s#%s, which does not exist", runbooks, link[1], link[2])

@@ -16,7 +16,7 @@ func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
 const docsDir = "../../docs"
 
-var guides = []string{docsDir + "/arrays.md", docsDir + "/set-expiry.md"}
+var guides = []string{docsDir + "/guides/arrays.md", docsDir + "/guides/set-expiry.md"}
 
 func readFile(t *testing.T, path string) string {
 	t.Helper()
@@ -28,7 +28,7 @@ func readFile(t *testing.T, path string) string {
 }
 
 func referencePages() []string {
-	paths, _ := filepath.Glob(docsDir + "/commands/*.md") // the pattern is valid
+	paths, _ := filepath.Glob(docsDir + "/reference/commands/*.md") // the pattern is valid
 	return paths
 }
 
@@ -89,7 +89,7 @@ func TestEveryCommandHasAnEntry(t *testing.T) {
 	t.Parallel()
 	commands := commandsOf(t, oracle.Ours(t))
 	addCommands(commands, grouptest.Start(t, grouptest.Options{}).Must(t, "COMMAND"))
-	entries, index := readEntries(t), readFile(t, docsDir+"/commands/README.md")
+	entries, index := readEntries(t), readFile(t, docsDir+"/reference/commands/README.md")
 	for name := range commands {
 		if entries[name] == "" || !strings.Contains(index, "[`"+name+"`]") {
 			t.Errorf("%s is missing from the reference or its index", name)

@@ -26,8 +26,8 @@ var invalidValues = []struct {
 	{"large JSON", entry.JSON, 3, func(w object.Writer) { w.Text(bytes.Repeat([]byte("["), 2<<20)) }},
 }
 
-// TestInvalidKey follows docs/troubleshooting.md: the server and redis-check-rdb name the invalid key, and the other
-// keys can be recovered.
+// TestInvalidKey follows docs/operations/troubleshooting.md: the server and redis-check-rdb name the invalid key, and
+// the other keys can be recovered.
 func TestInvalidKey(t *testing.T) {
 	for _, v := range invalidValues {
 		w := rdb.NewWriter(nil, rdb.WriteOptions{})

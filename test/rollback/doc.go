@@ -1,5 +1,5 @@
 // Package rollback tests, with real processes, that a server with less data does not overwrite one with more; see
-// "Restarts and rollbacks" in docs/replication.md.
+// "Restarts and rollbacks" in docs/operations/replication.md.
 //
 // The randomized tests restart one node at a time while a client writes, and expect every write that all replicas have
 // confirmed to survive. This runs 200 restarts for each kind of deployment:

@@ -23,7 +23,7 @@ func wantCopies(t *testing.T, n *deploytest.Node, count int) []string {
 	return copies
 }
 
-// recoverKeys follows "Recovering keys from a kept copy" in docs/replication.md.
+// recoverKeys follows "Recovering keys from a kept copy" in docs/operations/replication.md.
 func recoverKeys(t *testing.T, file, pattern string, target *deploytest.Node) {
 	t.Helper()
 	cmd := oracle.ToolCommand(t, "redis-migrate", "--once", "--replace", "--match", pattern, file, target.Addr)

@@ -1,4 +1,4 @@
-# The values of the chart, with their defaults. docs/kubernetes.md has the procedures.
+# The values of the chart, with their defaults. docs/getting-started/kubernetes.md has the procedures.
 
 # standalone   one server
 # sentinel     a master with replicas, and Sentinels that replace it when it fails
@@ -205,7 +205,7 @@ networkPolicy:
   # The peers that may read the metrics. Empty means all.
   metricsClients: []
 
-# See docs/alerts.md. The first two need the Prometheus Operator.
+# See docs/operations/alerts.md. The first two need the Prometheus Operator.
 metrics:
   podMonitor:
     enabled: false
@@ -221,7 +221,7 @@ metrics:
     # Names of alerts to leave out, such as VermilionSlowCommands.
     disabledAlerts: []
     # The address of the page with the runbooks.
-    runbookUrl: docs/alerts.md
+    runbookUrl: docs/operations/alerts.md
   # A ConfigMap for Grafana's sidecar.
   dashboard:
     enabled: false

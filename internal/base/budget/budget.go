@@ -16,7 +16,7 @@
 // A nil *Budget has no limits. Commands from a master or from the append-only file run with a nil budget: they have
 // already been accepted once, perhaps under another configuration, and refusing them would lose data.
 //
-// docs/limits.md describes the limits for operators.
+// docs/reference/limits.md describes the limits for operators.
 package budget
 
 import (

@@ -23,7 +23,7 @@ func (e *Engine) ManageHeap() {
 }
 
 // residentTarget returns the resident set size that the garbage collector aims for, in bytes, or 0 for none. It is
-// lower than the sizing rule in docs/tuning.md, because memory use can rise between two collections.
+// lower than the sizing rule in docs/operations/tuning.md, because memory use can rise between two collections.
 func residentTarget(maxmemory int64) int64 {
 	const program = 20 << 20 // the resident memory of an empty server
 	if maxmemory == 0 {

@@ -17,7 +17,7 @@ func TestDocsExamples(t *testing.T) {
 }
 
 func runDocsExamples(t *testing.T, name string) {
-	page, err := os.ReadFile("../../../docs/" + name)
+	page, err := os.ReadFile("../../../docs/guides/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}

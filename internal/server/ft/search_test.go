@@ -140,7 +140,7 @@ func TestSearchACL(t *testing.T) {
 	}
 }
 
-// TestSearchDiffers checks examples of the search differences listed in docs/differences.md.
+// TestSearchDiffers checks examples of the search differences listed in docs/reference/differences.md.
 func TestSearchDiffers(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
 	for _, test := range []struct{ line, want string }{

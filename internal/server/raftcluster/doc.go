@@ -1,6 +1,6 @@
 // Package raftcluster makes a Raft group one shard of a cluster. It connects the protocol of package slottable to the
-// group's log, to the other groups and to slot migration. ADR 9 gives the reasons, and docs/durable-cluster.md the
-// guarantees.
+// group's log, to the other groups and to slot migration. ADR 9 gives the reasons, and
+// docs/operations/durable-cluster.md the guarantees.
 //
 // All that a shard knows about its cluster is one kind of group state (state.go), from which every node derives its
 // slot map and its CLUSTER replies (layout.go). Only the leader acts, for one tenure:

@@ -11,5 +11,5 @@
 // event loop can be blocked by such a command.
 //
 // To the rest of the server, the leader is a master whose replies are held (engine/hold.go), and every other node is a
-// replica. docs/durability.md describes the guarantees.
+// replica. docs/operations/durability.md describes the guarantees.
 package raftnode

@@ -16,7 +16,7 @@ import (
 	"vermilion/internal/tools/cmdline"
 )
 
-// This file has what the subcommands that read a repository share. docs/redis-backup.md describes their JSON.
+// This file has what the subcommands that read a repository share. docs/reference/redis-backup.md describes their JSON.
 
 const positionHelp = `
 A POSITION is REPLICATION-ID:OFFSET, as printed by "redis-backup log". The state before it is what the server held

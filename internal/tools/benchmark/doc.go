@@ -38,9 +38,9 @@
 //
 // # Differences from Redis
 //
-// docs/redis-benchmark.md has the full list. The main differences are: the progress line appears only on terminals, a
-// usage error prints one line instead of the help text, numeric options are validated, and a run with --threads ends at
-// the last reply instead of at the next 250 ms tick.
+// docs/reference/redis-benchmark.md has the full list. The main differences are: the progress line appears only on
+// terminals, a usage error prints one line instead of the help text, numeric options are validated, and a run with
+// --threads ends at the last reply instead of at the next 250 ms tick.
 //
 // Sources: the behavior of redis-benchmark 7.0.15; Redis 7.0 src/redis-benchmark.c; HdrHistogram's percentile and
 // linear iterators.

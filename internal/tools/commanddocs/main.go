@@ -1,4 +1,4 @@
-// Command commanddocs generates the command reference in docs/commands. Run it in the root of the repository:
+// Command commanddocs generates the command reference in docs/reference/commands. Run it in the root of the repository:
 //
 //	go run ./internal/tools/commanddocs
 //
@@ -16,7 +16,7 @@ import (
 	"path/filepath"
 )
 
-const outputDir = "docs/commands"
+const outputDir = "docs/reference/commands"
 
 func main() {
 	if err := writePages(); err != nil {

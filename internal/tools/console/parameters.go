@@ -27,7 +27,7 @@ var (
 )
 
 // parameters returns a description of each parameter. It combines the parameter's declaration in package config with
-// its table row in docs/configuration.md.
+// its table row in docs/reference/configuration.md.
 var parameters = sync.OnceValue(func() (list []parameter) {
 	var group string
 	for line := range strings.Lines(docs.Configuration) {

@@ -9,8 +9,8 @@
 // servers, and acts for itself. The pods log in to each other as the user "node", whose password is independent of the
 // clients' password, so old and new pods work together while that one changes.
 //
-// The servers themselves decide which of them has the best data (docs/adr/0016-rollback-protection.md). A pod steps in
-// only when its volume is empty, because the server then does not know of the others.
+// The servers themselves decide which of them has the best data (docs/internals/adr/0016-rollback-protection.md). A pod
+// steps in only when its volume is empty, because the server then does not know of the others.
 //
 // The servers have no configuration file that they could rewrite, and a Sentinel's file is generated again at each
 // start. Changed settings therefore take effect with the next restart. What no restart may change is left to two jobs.

@@ -1,5 +1,5 @@
 """Appends numbers to a list in cluster mode until it is killed, and prints those that were acknowledged. The options
-match docs/durability-clients.md, except for shorter timeouts.
+match docs/guides/durability-clients.md, except for shorter timeouts.
 
 Usage: cluster.py PASSWORD HOST:PORT...
 """

@@ -15,7 +15,7 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: critical}
             exp_annotations:
               summary: The latest writes are missing from the backup a of shop.
-              runbook_url: docs/alerts.md#vermilionbackupbehind
+              runbook_url: docs/operations/alerts.md#vermilionbackupbehind
 
   - name: a backup that is gone, but not one that was replaced
     interval: 1m
@@ -31,7 +31,7 @@ tests:
           - exp_labels: {job: shop, severity: critical}
             exp_annotations:
               summary: No backup of shop is running.
-              runbook_url: docs/alerts.md#vermilionbackupmissing
+              runbook_url: docs/operations/alerts.md#vermilionbackupmissing
 
   - name: repeated failures, but not a single one
     interval: 1m
@@ -47,11 +47,11 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
               summary: The backup a of shop fails to take bases, or to merge or prune.
-              runbook_url: docs/alerts.md#vermilionbackuperrors
+              runbook_url: docs/operations/alerts.md#vermilionbackuperrors
           - exp_labels: {job: cache, instance: b, severity: warning}
             exp_annotations:
               summary: The backup b of cache fails to take bases, or to merge or prune.
-              runbook_url: docs/alerts.md#vermilionbackuperrors
+              runbook_url: docs/operations/alerts.md#vermilionbackuperrors
 
   - name: a failed verification, and an overdue one
     interval: 1m
@@ -67,11 +67,11 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: critical}
             exp_annotations:
               summary: The backup a of shop may not be restorable.
-              runbook_url: docs/alerts.md#vermilionbackupunverified
+              runbook_url: docs/operations/alerts.md#vermilionbackupunverified
           - exp_labels: {job: cache, instance: b, severity: critical}
             exp_annotations:
               summary: The backup b of cache may not be restorable.
-              runbook_url: docs/alerts.md#vermilionbackupunverified
+              runbook_url: docs/operations/alerts.md#vermilionbackupunverified
 
   - name: a server that has come back empty
     interval: 1m
@@ -85,4 +85,4 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
               summary: The backup a has writes that shop may have lost.
-              runbook_url: docs/alerts.md#vermilionbackupundecided
+              runbook_url: docs/operations/alerts.md#vermilionbackupundecided

@@ -19,11 +19,11 @@ tests:
           - exp_labels: {job: shop, severity: critical}
             exp_annotations:
               summary: The cluster shop does not serve all slots.
-              runbook_url: docs/alerts.md#vermilionclusterdown
+              runbook_url: docs/operations/alerts.md#vermilionclusterdown
           - exp_labels: {job: cache, severity: critical}
             exp_annotations:
               summary: The cluster cache does not serve all slots.
-              runbook_url: docs/alerts.md#vermilionclusterdown
+              runbook_url: docs/operations/alerts.md#vermilionclusterdown
 
   - name: a node is suspected, and then marked as failed
     interval: 1m
@@ -40,4 +40,4 @@ tests:
           - exp_labels: {job: shop, severity: warning}
             exp_annotations:
               summary: A node of the cluster shop is unreachable.
-              runbook_url: docs/alerts.md#vermilionclusternodeunreachable
+              runbook_url: docs/operations/alerts.md#vermilionclusternodeunreachable

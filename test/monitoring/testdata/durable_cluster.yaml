@@ -17,7 +17,7 @@ tests:
           - exp_labels: {job: shop, severity: critical}
             exp_annotations:
               summary: A shard of the cluster shop is down, or cut off from another.
-              runbook_url: docs/alerts.md#vermilionsharddown
+              runbook_url: docs/operations/alerts.md#vermilionsharddown
 
   - name: raft_shard_fenced on a leader, but not on a follower
     interval: 1m
@@ -34,7 +34,7 @@ tests:
           - exp_labels: {job: shop, shard: s1, severity: critical}
             exp_annotations:
               summary: The shard s1 of shop waits for the other shards, and serves no slots.
-              runbook_url: docs/alerts.md#vermilionshardfenced
+              runbook_url: docs/operations/alerts.md#vermilionshardfenced
 
   - name: raft_slots_offered on a leader, but not on a follower
     interval: 1m
@@ -51,7 +51,7 @@ tests:
           - exp_labels: {job: shop, shard: s1, severity: critical}
             exp_annotations:
               summary: The shard s1 of shop cannot finish handing over some slots.
-              runbook_url: docs/alerts.md#vermilionslotsoffered
+              runbook_url: docs/operations/alerts.md#vermilionslotsoffered
 
   - name: raft_slots_missed on a leader, but not on a follower
     interval: 1m
@@ -68,7 +68,7 @@ tests:
           - exp_labels: {job: shop, shard: s1, severity: critical}
             exp_annotations:
               summary: The shard s1 of shop may have lost keys in a recovery.
-              runbook_url: docs/alerts.md#vermilionslotsmissed
+              runbook_url: docs/operations/alerts.md#vermilionslotsmissed
 
   - name: raft_shard_differences on a leader, but not on a follower
     interval: 1m
@@ -85,7 +85,7 @@ tests:
           - exp_labels: {job: shop, severity: warning}
             exp_annotations:
               summary: The shards of shop differ in their users, settings or functions.
-              runbook_url: docs/alerts.md#vermilionshardsdiffer
+              runbook_url: docs/operations/alerts.md#vermilionshardsdiffer
 
   - name: the leader of one shard does not stand in for that of another
     interval: 1m
@@ -103,7 +103,7 @@ tests:
           - exp_labels: {job: shop, shard: s2, severity: critical}
             exp_annotations:
               summary: The Raft group shop/s2 has no leader that accepts writes.
-              runbook_url: docs/alerts.md#vermilionraftnoleader
+              runbook_url: docs/operations/alerts.md#vermilionraftnoleader
 
   - name: the other alerts for groups name the shard
     interval: 1m
@@ -122,25 +122,25 @@ tests:
           - exp_labels: {job: shop, shard: s1, severity: warning}
             exp_annotations:
               summary: The Raft group shop/s1 tolerates fewer failures than it should.
-              runbook_url: docs/alerts.md#vermilionraftvotermissing
+              runbook_url: docs/operations/alerts.md#vermilionraftvotermissing
       - alertname: VermilionRaftFrequentElections
         eval_time: 15m
         exp_alerts:
           - exp_labels: {job: shop, shard: s1, severity: warning}
             exp_annotations:
               summary: The Raft group shop/s1 has changed its leader more than five times in an hour.
-              runbook_url: docs/alerts.md#vermilionraftfrequentelections
+              runbook_url: docs/operations/alerts.md#vermilionraftfrequentelections
       - alertname: VermilionRaftFollowerLags
         eval_time: 15m
         exp_alerts:
           - exp_labels: {job: shop, shard: s1, severity: warning}
             exp_annotations:
               summary: A follower in the Raft group shop/s1 is far behind the leader.
-              runbook_url: docs/alerts.md#vermilionraftfollowerlags
+              runbook_url: docs/operations/alerts.md#vermilionraftfollowerlags
       - alertname: VermilionRaftLogGrows
         eval_time: 15m
         exp_alerts:
           - exp_labels: {job: shop, instance: a, shard: s1, severity: warning}
             exp_annotations:
               summary: The log of the Raft node a of shop keeps growing.
-              runbook_url: docs/alerts.md#vermilionraftloggrows
+              runbook_url: docs/operations/alerts.md#vermilionraftloggrows

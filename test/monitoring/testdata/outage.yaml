@@ -19,33 +19,33 @@ tests:
           - exp_labels: {job: shop, severity: critical}
             exp_annotations:
               summary: No server of shop is running.
-              runbook_url: docs/alerts.md#vermilionallserversdown
+              runbook_url: docs/operations/alerts.md#vermilionallserversdown
           - exp_labels: {job: retired, severity: critical}
             exp_annotations:
               summary: No server of retired is running.
-              runbook_url: docs/alerts.md#vermilionallserversdown
+              runbook_url: docs/operations/alerts.md#vermilionallserversdown
       - alertname: VermilionAllServersDown
         eval_time: 25h
         exp_alerts:
           - exp_labels: {job: shop, severity: critical}
             exp_annotations:
               summary: No server of shop is running.
-              runbook_url: docs/alerts.md#vermilionallserversdown
+              runbook_url: docs/operations/alerts.md#vermilionallserversdown
       - alertname: VermilionInstanceDown
         eval_time: 25h
         exp_alerts:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
               summary: a of shop is down.
-              runbook_url: docs/alerts.md#vermilioninstancedown
+              runbook_url: docs/operations/alerts.md#vermilioninstancedown
           - exp_labels: {job: archive, instance: b, severity: warning}
             exp_annotations:
               summary: b of archive is down.
-              runbook_url: docs/alerts.md#vermilioninstancedown
+              runbook_url: docs/operations/alerts.md#vermilioninstancedown
       - alertname: VermilionBackupMissing
         eval_time: 25h
         exp_alerts:
           - exp_labels: {job: archive, severity: critical}
             exp_annotations:
               summary: No backup of archive is running.
-              runbook_url: docs/alerts.md#vermilionbackupmissing
+              runbook_url: docs/operations/alerts.md#vermilionbackupmissing

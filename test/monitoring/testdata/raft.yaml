@@ -19,7 +19,7 @@ tests:
           - exp_labels: {job: orders, severity: critical}
             exp_annotations:
               summary: The Raft group orders has no leader that accepts writes.
-              runbook_url: docs/alerts.md#vermilionraftnoleader
+              runbook_url: docs/operations/alerts.md#vermilionraftnoleader
 
   - name: only the view of the leader counts, whichever node that is
     interval: 1m
@@ -38,7 +38,7 @@ tests:
           - exp_labels: {job: orders, severity: warning}
             exp_annotations:
               summary: The Raft group orders tolerates fewer failures than it should.
-              runbook_url: docs/alerts.md#vermilionraftvotermissing
+              runbook_url: docs/operations/alerts.md#vermilionraftvotermissing
 
   - name: a node that is not ready
     interval: 1m
@@ -52,7 +52,7 @@ tests:
           - exp_labels: {job: orders, instance: a, severity: warning}
             exp_annotations:
               summary: The Raft node a of orders does not serve clients.
-              runbook_url: docs/alerts.md#vermilionraftnodenotready
+              runbook_url: docs/operations/alerts.md#vermilionraftnodenotready
 
   - name: a full disk
     interval: 1m
@@ -66,7 +66,7 @@ tests:
           - exp_labels: {job: orders, instance: a, severity: critical}
             exp_annotations:
               summary: The Raft node a of orders cannot write its log.
-              runbook_url: docs/alerts.md#vermilionraftlognotwritable
+              runbook_url: docs/operations/alerts.md#vermilionraftlognotwritable
 
   - name: a log that is large for its dataset
     interval: 1m
@@ -83,7 +83,7 @@ tests:
           - exp_labels: {job: orders, instance: a, severity: warning}
             exp_annotations:
               summary: The log of the Raft node a of orders keeps growing.
-              runbook_url: docs/alerts.md#vermilionraftloggrows
+              runbook_url: docs/operations/alerts.md#vermilionraftloggrows
 
   - name: a dataset that stays broken, and one that was repaired between two scrapes
     interval: 1m
@@ -99,18 +99,18 @@ tests:
           - exp_labels: {job: orders, instance: a, severity: warning}
             exp_annotations:
               summary: The dataset of the Raft node a of orders is or was broken.
-              runbook_url: docs/alerts.md#vermilionraftdatasetbroken
+              runbook_url: docs/operations/alerts.md#vermilionraftdatasetbroken
           - exp_labels: {job: orders, instance: b, severity: warning}
             exp_annotations:
               summary: The dataset of the Raft node b of orders is or was broken.
-              runbook_url: docs/alerts.md#vermilionraftdatasetbroken
+              runbook_url: docs/operations/alerts.md#vermilionraftdatasetbroken
       - alertname: VermilionRaftDatasetBroken
         eval_time: 62m
         exp_alerts:
           - exp_labels: {job: orders, instance: a, severity: warning}
             exp_annotations:
               summary: The dataset of the Raft node a of orders is or was broken.
-              runbook_url: docs/alerts.md#vermilionraftdatasetbroken
+              runbook_url: docs/operations/alerts.md#vermilionraftdatasetbroken
 
   - name: a new mismatch
     interval: 1m
@@ -124,7 +124,7 @@ tests:
           - exp_labels: {job: orders, instance: a, severity: warning}
             exp_annotations:
               summary: A verification on a of orders has found different data.
-              runbook_url: docs/alerts.md#vermilionraftnodediverged
+              runbook_url: docs/operations/alerts.md#vermilionraftnodediverged
 
   - name: many elections, but not a rolling restart
     interval: 1m
@@ -140,7 +140,7 @@ tests:
           - exp_labels: {job: orders, severity: warning}
             exp_annotations:
               summary: The Raft group orders has changed its leader more than five times in an hour.
-              runbook_url: docs/alerts.md#vermilionraftfrequentelections
+              runbook_url: docs/operations/alerts.md#vermilionraftfrequentelections
 
   - name: a lasting lag
     interval: 1m
@@ -154,4 +154,4 @@ tests:
           - exp_labels: {job: orders, severity: warning}
             exp_annotations:
               summary: A follower in the Raft group orders is far behind the leader.
-              runbook_url: docs/alerts.md#vermilionraftfollowerlags
+              runbook_url: docs/operations/alerts.md#vermilionraftfollowerlags

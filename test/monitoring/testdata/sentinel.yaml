@@ -19,7 +19,7 @@ tests:
           - exp_labels: {job: shop, master_name: m, severity: critical}
             exp_annotations:
               summary: The master m of shop is down, and has not been replaced.
-              runbook_url: docs/alerts.md#vermilionsentinelmasterdown
+              runbook_url: docs/operations/alerts.md#vermilionsentinelmasterdown
 
   - name: no quorum, or no replica
     interval: 1m
@@ -37,11 +37,11 @@ tests:
           - exp_labels: {job: shop, master_name: m, severity: critical}
             exp_annotations:
               summary: The Sentinels of shop could not replace the master m.
-              runbook_url: docs/alerts.md#vermilionsentinelcannotfailover
+              runbook_url: docs/operations/alerts.md#vermilionsentinelcannotfailover
           - exp_labels: {job: shop, master_name: k, severity: critical}
             exp_annotations:
               summary: The Sentinels of shop could not replace the master k.
-              runbook_url: docs/alerts.md#vermilionsentinelcannotfailover
+              runbook_url: docs/operations/alerts.md#vermilionsentinelcannotfailover
 
   - name: a replica, or a Sentinel
     interval: 1m
@@ -58,11 +58,11 @@ tests:
           - exp_labels: {job: shop, master_name: m, severity: warning}
             exp_annotations:
               summary: A replica or Sentinel of m in shop is unreachable.
-              runbook_url: docs/alerts.md#vermilionsentinelnodeunreachable
+              runbook_url: docs/operations/alerts.md#vermilionsentinelnodeunreachable
           - exp_labels: {job: shop, master_name: k, severity: warning}
             exp_annotations:
               summary: A replica or Sentinel of k in shop is unreachable.
-              runbook_url: docs/alerts.md#vermilionsentinelnodeunreachable
+              runbook_url: docs/operations/alerts.md#vermilionsentinelnodeunreachable
 
   - name: lasting TILT mode
     interval: 1m
@@ -77,4 +77,4 @@ tests:
           - exp_labels: {job: shop, instance: s1, severity: warning}
             exp_annotations:
               summary: The Sentinel s1 of shop stays in TILT mode.
-              runbook_url: docs/alerts.md#vermilionsentineltilt
+              runbook_url: docs/operations/alerts.md#vermilionsentineltilt

@@ -21,22 +21,22 @@ tests:
           - exp_labels: {job: shop, instance: b, severity: warning}
             exp_annotations:
               summary: b of shop is down.
-              runbook_url: docs/alerts.md#vermilioninstancedown
+              runbook_url: docs/operations/alerts.md#vermilioninstancedown
       - alertname: VermilionInstanceDown
         eval_time: 7m
         exp_alerts:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
               summary: a of shop is down.
-              runbook_url: docs/alerts.md#vermilioninstancedown
+              runbook_url: docs/operations/alerts.md#vermilioninstancedown
           - exp_labels: {job: shop, instance: b, severity: warning}
             exp_annotations:
               summary: b of shop is down.
-              runbook_url: docs/alerts.md#vermilioninstancedown
+              runbook_url: docs/operations/alerts.md#vermilioninstancedown
           - exp_labels: {job: archive, instance: e, severity: warning}
             exp_annotations:
               summary: e of archive is down.
-              runbook_url: docs/alerts.md#vermilioninstancedown
+              runbook_url: docs/operations/alerts.md#vermilioninstancedown
 
   - name: one target leaves service discovery for good, and another for a restart
     interval: 1m
@@ -53,7 +53,7 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
               summary: a of shop is down.
-              runbook_url: docs/alerts.md#vermilioninstancedown
+              runbook_url: docs/operations/alerts.md#vermilioninstancedown
       - {alertname: VermilionInstanceDown, eval_time: 65m, exp_alerts: []}
 
   - name: all servers of a job are gone, although its Sentinel runs
@@ -74,7 +74,7 @@ tests:
           - exp_labels: {job: shop, namespace: prod, severity: critical}
             exp_annotations:
               summary: No server of shop is running.
-              runbook_url: docs/alerts.md#vermilionallserversdown
+              runbook_url: docs/operations/alerts.md#vermilionallserversdown
 
   - name: the only job is gone
     interval: 1m
@@ -87,7 +87,7 @@ tests:
           - exp_labels: {job: shop, severity: critical}
             exp_annotations:
               summary: No server of shop is running.
-              runbook_url: docs/alerts.md#vermilionallserversdown
+              runbook_url: docs/operations/alerts.md#vermilionallserversdown
 
   - name: no server has ever run
     interval: 1m
@@ -100,7 +100,7 @@ tests:
           - exp_labels: {severity: critical}
             exp_annotations:
               summary: No server of any job is running.
-              runbook_url: docs/alerts.md#vermilionallserversdown
+              runbook_url: docs/operations/alerts.md#vermilionallserversdown
 
   - name: a restart, but not a first start
     interval: 1m
@@ -115,7 +115,7 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: info}
             exp_annotations:
               summary: a of shop has restarted.
-              runbook_url: docs/alerts.md#vermilionrestarted
+              runbook_url: docs/operations/alerts.md#vermilionrestarted
       - {alertname: VermilionRestarted, eval_time: 16m, exp_alerts: []}
 
   - name: full memory matters only with a limit and without eviction
@@ -138,7 +138,7 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
               summary: a of shop uses more than 90% of maxmemory, and does not evict.
-              runbook_url: docs/alerts.md#vermilionmemoryfull
+              runbook_url: docs/operations/alerts.md#vermilionmemoryfull
 
   - name: further errors and first errors, but not old ones
     interval: 1m
@@ -157,11 +157,11 @@ tests:
           - exp_labels: {job: shop, instance: a, err: OOM, severity: critical}
             exp_annotations:
               summary: a of shop refuses writes with OOM.
-              runbook_url: docs/alerts.md#vermilionwritesrefused
+              runbook_url: docs/operations/alerts.md#vermilionwritesrefused
           - exp_labels: {job: shop, instance: a, err: MISCONF, severity: critical}
             exp_annotations:
               summary: a of shop refuses writes with MISCONF.
-              runbook_url: docs/alerts.md#vermilionwritesrefused
+              runbook_url: docs/operations/alerts.md#vermilionwritesrefused
       - {alertname: VermilionWritesRefused, eval_time: 16m, exp_alerts: []}
 
   - name: refused connections
@@ -176,7 +176,7 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
               summary: a of shop refuses connections.
-              runbook_url: docs/alerts.md#vermilionconnectionsrefused
+              runbook_url: docs/operations/alerts.md#vermilionconnectionsrefused
       - {alertname: VermilionConnectionsRefused, eval_time: 11m, exp_alerts: []}
 
   - name: each kind of file
@@ -195,19 +195,19 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: critical}
             exp_annotations:
               summary: a of shop cannot save its data.
-              runbook_url: docs/alerts.md#vermilionsavefailed
+              runbook_url: docs/operations/alerts.md#vermilionsavefailed
           - exp_labels: {job: shop, instance: b, severity: critical}
             exp_annotations:
               summary: b of shop cannot save its data.
-              runbook_url: docs/alerts.md#vermilionsavefailed
+              runbook_url: docs/operations/alerts.md#vermilionsavefailed
           - exp_labels: {job: shop, instance: c, severity: critical}
             exp_annotations:
               summary: c of shop cannot save its data.
-              runbook_url: docs/alerts.md#vermilionsavefailed
+              runbook_url: docs/operations/alerts.md#vermilionsavefailed
           - exp_labels: {job: shop, instance: d, severity: critical}
             exp_annotations:
               summary: d of shop cannot save its data.
-              runbook_url: docs/alerts.md#vermilionsavefailed
+              runbook_url: docs/operations/alerts.md#vermilionsavefailed
 
   - name: slow commands, unless they are rare or the server is idle
     interval: 1m
@@ -241,7 +241,7 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
               summary: More than 1% of the commands on a of shop take over 10 ms.
-              runbook_url: docs/alerts.md#vermilionslowcommands
+              runbook_url: docs/operations/alerts.md#vermilionslowcommands
 
   - name: a failed index
     interval: 1m
@@ -256,7 +256,7 @@ tests:
           - exp_labels: {job: shop, instance: a, index: books, severity: warning}
             exp_annotations:
               summary: The search index books on a of shop has failed.
-              runbook_url: docs/alerts.md#vermilionindexfailed
+              runbook_url: docs/operations/alerts.md#vermilionindexfailed
 
   - name: a replica without a link, also if its master changes, but not a Raft follower
     interval: 1m
@@ -274,7 +274,7 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
               summary: The replica a of shop does not follow its master.
-              runbook_url: docs/alerts.md#vermilionreplicadisconnected
+              runbook_url: docs/operations/alerts.md#vermilionreplicadisconnected
 
   - name: redis_exporter answers while its server is down, and then shows the old errors again
     interval: 1m
@@ -289,7 +289,7 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
               summary: a of shop is down.
-              runbook_url: docs/alerts.md#vermilioninstancedown
+              runbook_url: docs/operations/alerts.md#vermilioninstancedown
       - {alertname: VermilionInstanceDown, eval_time: 13m, exp_alerts: []}
       - {alertname: VermilionWritesRefused, eval_time: 16m, exp_alerts: []}
 
@@ -304,7 +304,7 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
               summary: a of shop could not apply a command from its master or its AOF.
-              runbook_url: docs/alerts.md#vermilionwritesnotapplied
+              runbook_url: docs/operations/alerts.md#vermilionwritesnotapplied
       - {alertname: VermilionWritesNotApplied, eval_time: 62m, exp_alerts: []}
 
   - name: a server could not load the definition of a search index, until its statistics are reset
@@ -318,7 +318,7 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
               summary: a of shop could not load the definition of a search index.
-              runbook_url: docs/alerts.md#vermilionindexnotloaded
+              runbook_url: docs/operations/alerts.md#vermilionindexnotloaded
       - {alertname: VermilionIndexNotLoaded, eval_time: 62m, exp_alerts: []}
 
   - name: only replicas are left, unless the mode has an alert of its own
@@ -342,7 +342,7 @@ tests:
           - exp_labels: {job: shop, severity: critical}
             exp_annotations:
               summary: Only replicas of shop are running.
-              runbook_url: docs/alerts.md#vermilionnomaster
+              runbook_url: docs/operations/alerts.md#vermilionnomaster
 
   - name: a master keeps yielding, and another one is replaced in time
     interval: 1m
@@ -358,7 +358,7 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: critical}
             exp_annotations:
               summary: The master a of shop has lost writes, and has not been replaced.
-              runbook_url: docs/alerts.md#vermilionmasteryielding
+              runbook_url: docs/operations/alerts.md#vermilionmasteryielding
       - {alertname: VermilionMasterYielding, eval_time: 3m, exp_alerts: []}
 
   - name: a copy is kept until the operator removes it
@@ -373,5 +373,5 @@ tests:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
               summary: a of shop has kept a copy of data that its master may lack.
-              runbook_url: docs/alerts.md#vermilioncopykept
+              runbook_url: docs/operations/alerts.md#vermilioncopykept
       - {alertname: VermilionCopyKept, eval_time: 3m, exp_alerts: []}

@@ -30,8 +30,8 @@ const (
 	library   = "#!lua name=shop\nredis.register_function('answer', function() return 42 end)"
 )
 
-// reader follows docs/backup.md in a shell. The addresses, repositories, times and positions of the examples are
-// replaced with those of the test.
+// reader follows docs/operations/backup.md in a shell. The addresses, repositories, times and positions of the examples
+// are replaced with those of the test.
 type reader struct {
 	t            *testing.T
 	dir          string
@@ -39,7 +39,7 @@ type reader struct {
 	replacements []string // pairs of old and new text
 }
 
-// TestContinuousBackup runs the examples for redis-backup in docs/backup.md.
+// TestContinuousBackup runs the examples for redis-backup in docs/operations/backup.md.
 func TestContinuousBackup(t *testing.T) {
 	bin := t.TempDir()
 	build := exec.Command("go", "build", "-o", bin, "filippo.io/age/cmd/age-keygen")
@@ -210,7 +210,7 @@ func (r *reader) replace(old, new string) { r.replacements = append(r.replacemen
 // example returns the shell example with the given index after a heading.
 func (r *reader) example(heading string, index int) string {
 	r.t.Helper()
-	page, err := os.ReadFile("../../../docs/backup.md")
+	page, err := os.ReadFile("../../../docs/operations/backup.md")
 	if err != nil {
 		r.t.Fatal(err)
 	}

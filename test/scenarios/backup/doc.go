@@ -2,5 +2,5 @@
 // of Redis and Vermilion, and every way in which an operator can create the file. Eighteen keys that cover every type
 // and encoding are compared by value.
 //
-// It also runs the procedures for redis-backup in docs/backup.md, with a directory in place of S3.
+// It also runs the procedures for redis-backup in docs/operations/backup.md, with a directory in place of S3.
 package backup

@@ -1,4 +1,5 @@
-// Package durable tests the procedures of docs/durability-operations.md that move data into a Raft group and out of it.
+// Package durable tests the procedures of docs/operations/durability-operations.md that move data into a Raft group and
+// out of it.
 //
 //	RDB file, AOF, backup ──found──> group ──> ordinary replicas
 //	                                   ├─────> backups

@@ -16,7 +16,7 @@ import (
 // Every field of INFO raft is documented and exported, and the documentation names only metrics that exist.
 func TestMetrics(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/monitoring.md")
+	page, err := os.ReadFile("../../../docs/operations/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}

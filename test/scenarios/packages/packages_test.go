@@ -118,9 +118,10 @@ func (m booted) wantContinuousBackup(t *testing.T) {
 	m.want(t, "Oslo", "redis-cli get city")
 }
 
-// wantBackups runs the examples for backups of one moment in docs/backup.md, and checks that each restores the data.
+// wantBackups runs the examples for backups of one moment in docs/operations/backup.md, and checks that each restores
+// the data.
 func (m booted) wantBackups(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/backup.md")
+	page, err := os.ReadFile("../../../docs/operations/backup.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -70,7 +70,7 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// watcher is the user that docs/sentinel.md recommends for Sentinels.
+// watcher is the user that docs/operations/sentinel.md recommends for Sentinels.
 const watcher = "user watcher on >watching allchannels +multi +slaveof +ping +exec +subscribe +config|rewrite +role +publish +info " +
 	"+client|setname +client|kill +script|kill\n"
 

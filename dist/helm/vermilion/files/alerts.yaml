@@ -1,4 +1,4 @@
-# Prometheus alert rules for Vermilion and redis-backup. docs/alerts.md has the instructions and the runbooks.
+# Prometheus alert rules for Vermilion and redis-backup. docs/operations/alerts.md has the instructions and the runbooks.
 #
 # The jobs may have any names, but each deployment needs a job of its own. A deployment is a server with its replicas
 # and Sentinels, a Raft group, a cluster, or a durable cluster with all its groups.
@@ -23,7 +23,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} is down."
-          runbook_url: docs/alerts.md#vermilioninstancedown
+          runbook_url: docs/operations/alerts.md#vermilioninstancedown
 
       # The last line is for servers that have never run, or that left service discovery more than a day ago.
       - alert: VermilionAllServersDown
@@ -40,7 +40,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No server of {{ or $labels.job \"any job\" }} is running."
-          runbook_url: docs/alerts.md#vermilionallserversdown
+          runbook_url: docs/operations/alerts.md#vermilionallserversdown
 
       # Sentinels, clusters and Raft groups have alerts of their own.
       - alert: VermilionNoMaster
@@ -56,14 +56,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Only replicas of {{ $labels.job }} are running."
-          runbook_url: docs/alerts.md#vermilionnomaster
+          runbook_url: docs/operations/alerts.md#vermilionnomaster
 
       - alert: VermilionRestarted
         expr: changes(redis_start_time_seconds{job!=""}[10m]) > 0
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has restarted."
-          runbook_url: docs/alerts.md#vermilionrestarted
+          runbook_url: docs/operations/alerts.md#vermilionrestarted
 
       - alert: VermilionMemoryFull
         expr: |
@@ -73,7 +73,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} uses more than 90% of maxmemory, and does not evict."
-          runbook_url: docs/alerts.md#vermilionmemoryfull
+          runbook_url: docs/operations/alerts.md#vermilionmemoryfull
 
       # The counter of an error appears with the first such error, which increase does not see.
       - alert: VermilionWritesRefused
@@ -85,14 +85,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} refuses writes with {{ $labels.err }}."
-          runbook_url: docs/alerts.md#vermilionwritesrefused
+          runbook_url: docs/operations/alerts.md#vermilionwritesrefused
 
       - alert: VermilionConnectionsRefused
         expr: increase(redis_rejected_connections_total{job!=""}[5m]) > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} refuses connections."
-          runbook_url: docs/alerts.md#vermilionconnectionsrefused
+          runbook_url: docs/operations/alerts.md#vermilionconnectionsrefused
 
       - alert: VermilionSaveFailed
         expr: |
@@ -103,7 +103,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} cannot save its data."
-          runbook_url: docs/alerts.md#vermilionsavefailed
+          runbook_url: docs/operations/alerts.md#vermilionsavefailed
 
       - alert: VermilionSlowCommands
         expr: |
@@ -113,28 +113,28 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "More than 1% of the commands on {{ $labels.instance }} of {{ $labels.job }} take over 10 ms."
-          runbook_url: docs/alerts.md#vermilionslowcommands
+          runbook_url: docs/operations/alerts.md#vermilionslowcommands
 
       - alert: VermilionIndexFailed
         expr: vermilion_search_index_failed{job!=""} == 1
         labels: {severity: warning}
         annotations:
           summary: "The search index {{ $labels.index }} on {{ $labels.instance }} of {{ $labels.job }} has failed."
-          runbook_url: docs/alerts.md#vermilionindexfailed
+          runbook_url: docs/operations/alerts.md#vermilionindexfailed
 
       - alert: VermilionWritesNotApplied
         expr: redis_unexpected_error_replies{job!=""} > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} could not apply a command from its master or its AOF."
-          runbook_url: docs/alerts.md#vermilionwritesnotapplied
+          runbook_url: docs/operations/alerts.md#vermilionwritesnotapplied
 
       - alert: VermilionIndexNotLoaded
         expr: vermilion_definition_load_errors_total{job!=""} > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} could not load the definition of a search index."
-          runbook_url: docs/alerts.md#vermilionindexnotloaded
+          runbook_url: docs/operations/alerts.md#vermilionindexnotloaded
 
       # The followers in a Raft group have alerts of their own.
       - alert: VermilionReplicaDisconnected
@@ -145,7 +145,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The replica {{ $labels.instance }} of {{ $labels.job }} does not follow its master."
-          runbook_url: docs/alerts.md#vermilionreplicadisconnected
+          runbook_url: docs/operations/alerts.md#vermilionreplicadisconnected
 
       # By default a master yields for at most a minute, which is too short for the alerts of Sentinels and clusters.
       - alert: VermilionMasterYielding
@@ -154,14 +154,14 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The master {{ $labels.instance }} of {{ $labels.job }} has lost writes, and has not been replaced."
-          runbook_url: docs/alerts.md#vermilionmasteryielding
+          runbook_url: docs/operations/alerts.md#vermilionmasteryielding
 
       - alert: VermilionCopyKept
         expr: vermilion_repl_kept_copies{job!=""} > 0
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} of {{ $labels.job }} has kept a copy of data that its master may lack."
-          runbook_url: docs/alerts.md#vermilioncopykept
+          runbook_url: docs/operations/alerts.md#vermilioncopykept
 
   - name: vermilion-sentinel
     rules:
@@ -171,7 +171,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The master {{ $labels.master_name }} of {{ $labels.job }} is down, and has not been replaced."
-          runbook_url: docs/alerts.md#vermilionsentinelmasterdown
+          runbook_url: docs/operations/alerts.md#vermilionsentinelmasterdown
 
       - alert: VermilionSentinelCannotFailOver
         expr: |
@@ -181,7 +181,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The Sentinels of {{ $labels.job }} could not replace the master {{ $labels.master_name }}."
-          runbook_url: docs/alerts.md#vermilionsentinelcannotfailover
+          runbook_url: docs/operations/alerts.md#vermilionsentinelcannotfailover
 
       - alert: VermilionSentinelNodeUnreachable
         expr: |
@@ -193,7 +193,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A replica or Sentinel of {{ $labels.master_name }} in {{ $labels.job }} is unreachable."
-          runbook_url: docs/alerts.md#vermilionsentinelnodeunreachable
+          runbook_url: docs/operations/alerts.md#vermilionsentinelnodeunreachable
 
       - alert: VermilionSentinelTilt
         expr: redis_sentinel_tilt{job!=""} == 1
@@ -201,7 +201,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The Sentinel {{ $labels.instance }} of {{ $labels.job }} stays in TILT mode."
-          runbook_url: docs/alerts.md#vermilionsentineltilt
+          runbook_url: docs/operations/alerts.md#vermilionsentineltilt
 
   - name: vermilion-cluster
     rules:
@@ -212,7 +212,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The cluster {{ $labels.job }} does not serve all slots."
-          runbook_url: docs/alerts.md#vermilionclusterdown
+          runbook_url: docs/operations/alerts.md#vermilionclusterdown
 
       - alert: VermilionClusterNodeUnreachable
         expr: max by (namespace, job) (redis_cluster_nodes_fail{job!=""} + redis_cluster_nodes_pfail{job!=""}) > 0
@@ -220,7 +220,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A node of the cluster {{ $labels.job }} is unreachable."
-          runbook_url: docs/alerts.md#vermilionclusternodeunreachable
+          runbook_url: docs/operations/alerts.md#vermilionclusternodeunreachable
 
   # In a durable cluster, the label shard tells the groups apart.
   - name: vermilion-raft
@@ -233,7 +233,7 @@ groups:
           summary: >-
             The Raft group {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }}
             has no leader that accepts writes.
-          runbook_url: docs/alerts.md#vermilionraftnoleader
+          runbook_url: docs/operations/alerts.md#vermilionraftnoleader
 
       - alert: VermilionRaftVoterMissing
         expr: |
@@ -247,7 +247,7 @@ groups:
           summary: >-
             The Raft group {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }}
             tolerates fewer failures than it should.
-          runbook_url: docs/alerts.md#vermilionraftvotermissing
+          runbook_url: docs/operations/alerts.md#vermilionraftvotermissing
 
       - alert: VermilionRaftNodeNotReady
         expr: vermilion_raft_ready{job!=""} == 0
@@ -255,14 +255,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The Raft node {{ $labels.instance }} of {{ $labels.job }} does not serve clients."
-          runbook_url: docs/alerts.md#vermilionraftnodenotready
+          runbook_url: docs/operations/alerts.md#vermilionraftnodenotready
 
       - alert: VermilionRaftLogNotWritable
         expr: vermilion_raft_log_write_status{job!=""} == 0
         labels: {severity: critical}
         annotations:
           summary: "The Raft node {{ $labels.instance }} of {{ $labels.job }} cannot write its log."
-          runbook_url: docs/alerts.md#vermilionraftlognotwritable
+          runbook_url: docs/operations/alerts.md#vermilionraftlognotwritable
 
       - alert: VermilionRaftLogGrows
         expr: |
@@ -272,7 +272,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The log of the Raft node {{ $labels.instance }} of {{ $labels.job }} keeps growing."
-          runbook_url: docs/alerts.md#vermilionraftloggrows
+          runbook_url: docs/operations/alerts.md#vermilionraftloggrows
 
       - alert: VermilionRaftDatasetBroken
         expr: |
@@ -281,14 +281,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The dataset of the Raft node {{ $labels.instance }} of {{ $labels.job }} is or was broken."
-          runbook_url: docs/alerts.md#vermilionraftdatasetbroken
+          runbook_url: docs/operations/alerts.md#vermilionraftdatasetbroken
 
       - alert: VermilionRaftNodeDiverged
         expr: increase(vermilion_raft_verify_mismatches_total{job!=""}[1h]) > 0
         labels: {severity: warning}
         annotations:
           summary: "A verification on {{ $labels.instance }} of {{ $labels.job }} has found different data."
-          runbook_url: docs/alerts.md#vermilionraftnodediverged
+          runbook_url: docs/operations/alerts.md#vermilionraftnodediverged
 
       - alert: VermilionRaftFrequentElections
         expr: max by (namespace, job, shard) (increase(vermilion_raft_leader_changes_total{job!=""}[1h])) > 5
@@ -297,7 +297,7 @@ groups:
           summary: >-
             The Raft group {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }}
             has changed its leader more than five times in an hour.
-          runbook_url: docs/alerts.md#vermilionraftfrequentelections
+          runbook_url: docs/operations/alerts.md#vermilionraftfrequentelections
 
       - alert: VermilionRaftFollowerLags
         expr: max by (namespace, job, shard) (vermilion_raft_max_follower_lag{job!=""}) > 10000
@@ -307,7 +307,7 @@ groups:
           summary: >-
             A follower in the Raft group {{ $labels.job }}{{ with $labels.shard }}/{{ . }}{{ end }}
             is far behind the leader.
-          runbook_url: docs/alerts.md#vermilionraftfollowerlags
+          runbook_url: docs/operations/alerts.md#vermilionraftfollowerlags
 
   # Only leaders count, because a follower that is cut off keeps its last view of the cluster.
   - name: vermilion-durable-cluster
@@ -319,7 +319,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A shard of the cluster {{ $labels.job }} is down, or cut off from another."
-          runbook_url: docs/alerts.md#vermilionsharddown
+          runbook_url: docs/operations/alerts.md#vermilionsharddown
 
       - alert: VermilionShardFenced
         expr: |
@@ -330,7 +330,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The shard {{ $labels.shard }} of {{ $labels.job }} waits for the other shards, and serves no slots."
-          runbook_url: docs/alerts.md#vermilionshardfenced
+          runbook_url: docs/operations/alerts.md#vermilionshardfenced
 
       - alert: VermilionSlotsOffered
         expr: |
@@ -341,7 +341,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The shard {{ $labels.shard }} of {{ $labels.job }} cannot finish handing over some slots."
-          runbook_url: docs/alerts.md#vermilionslotsoffered
+          runbook_url: docs/operations/alerts.md#vermilionslotsoffered
 
       - alert: VermilionSlotsMissed
         expr: |
@@ -351,7 +351,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The shard {{ $labels.shard }} of {{ $labels.job }} may have lost keys in a recovery."
-          runbook_url: docs/alerts.md#vermilionslotsmissed
+          runbook_url: docs/operations/alerts.md#vermilionslotsmissed
 
       - alert: VermilionShardsDiffer
         expr: |
@@ -362,7 +362,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The shards of {{ $labels.job }} differ in their users, settings or functions."
-          runbook_url: docs/alerts.md#vermilionshardsdiffer
+          runbook_url: docs/operations/alerts.md#vermilionshardsdiffer
 
   - name: vermilion-backup
     rules:
@@ -372,7 +372,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The latest writes are missing from the backup {{ $labels.instance }} of {{ $labels.job }}."
-          runbook_url: docs/alerts.md#vermilionbackupbehind
+          runbook_url: docs/operations/alerts.md#vermilionbackupbehind
 
       - alert: VermilionBackupMissing
         expr: |
@@ -385,7 +385,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No backup of {{ $labels.job }} is running."
-          runbook_url: docs/alerts.md#vermilionbackupmissing
+          runbook_url: docs/operations/alerts.md#vermilionbackupmissing
 
       - alert: VermilionBackupErrors
         expr: |
@@ -394,7 +394,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The backup {{ $labels.instance }} of {{ $labels.job }} fails to take bases, or to merge or prune."
-          runbook_url: docs/alerts.md#vermilionbackuperrors
+          runbook_url: docs/operations/alerts.md#vermilionbackuperrors
 
       - alert: VermilionBackupUnverified
         expr: |
@@ -404,7 +404,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The backup {{ $labels.instance }} of {{ $labels.job }} may not be restorable."
-          runbook_url: docs/alerts.md#vermilionbackupunverified
+          runbook_url: docs/operations/alerts.md#vermilionbackupunverified
 
       - alert: VermilionBackupUndecided
         expr: redis_backup_undecided_timelines{job!=""} > 0
@@ -412,4 +412,4 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The backup {{ $labels.instance }} has writes that {{ $labels.job }} may have lost."
-          runbook_url: docs/alerts.md#vermilionbackupundecided
+          runbook_url: docs/operations/alerts.md#vermilionbackupundecided

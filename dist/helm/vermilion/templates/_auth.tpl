@@ -49,7 +49,7 @@ The list is computed once, because all templates must see the same generated pas
   {{- /* With access to the cluster, this returns a list even if that is empty. */}}
   {{- if and $missing (not (lookup "v1" "Secret" .Release.Namespace "")) }}
     {{- include "vermilion.fail" (list "Without access to the cluster, each rendering would generate other passwords."
-      "Create a Secret, and set" (print (uniq $missing | join " and ") ".") "See \"GitOps\" in docs/kubernetes.md.") }}
+      "Create a Secret, and set" (print (uniq $missing | join " and ") ".") "See \"GitOps\" in docs/getting-started/kubernetes.md.") }}
   {{- end }}
   {{- $_ := set .Values "_passwords" $list }}
 {{- end }}

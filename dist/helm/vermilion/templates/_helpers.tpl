@@ -125,7 +125,7 @@ annotations:
 {{- mulf $number $unit | int64 }}
 {{- end }}
 
-{{/* The default of maxmemory. The limit must cover 1.4 times maxmemory plus 60 MiB; see docs/tuning.md. */}}
+{{/* The default of maxmemory. The limit must cover 1.4 times maxmemory plus 60 MiB; see docs/operations/tuning.md. */}}
 {{- define "vermilion.maxmemory" -}}
 {{- with dig "limits" "memory" "" (.Values.resources | default (dict)) }}
 {{- $limit := div (include "vermilion.bytes" .) 1048576 }}

@@ -98,7 +98,7 @@
   {{- if regexMatch (printf "^(%s|user|include)$" (join "|" $own)) $name }}
     {{- fail (printf "config.%s cannot be set, because the chart manages it. See mode, auth, tls and restore." $name) }}
   {{- else if not (has $name $known) }}
-    {{- fail (printf "config.%s is not a parameter of the server. See docs/configuration.md." $name) }}
+    {{- fail (printf "config.%s is not a parameter of the server. See docs/reference/configuration.md." $name) }}
   {{- end }}
 {{- end }}
 {{- end }}
@@ -197,7 +197,7 @@ to the cluster, and only spares the operator a rollout that stops: redis-pod gua
   {{- $hasTemplate := and $v.persistence.enabled (not $v.persistence.existingClaim) }}
   {{- if ne $size (ternary (include "vermilion.bytes" $v.persistence.size) "" $hasTemplate) }}
     {{- include "vermilion.fail" (list "Kubernetes cannot change persistence.enabled or persistence.size of a StatefulSet."
-      "See \"Enlarge the volumes\" in docs/kubernetes.md.") }}
+      "See \"Enlarge the volumes\" in docs/getting-started/kubernetes.md.") }}
   {{- end }}
 {{- end }}
 {{- end }}

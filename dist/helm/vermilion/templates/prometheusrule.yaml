@@ -11,7 +11,7 @@
 {{- range .rules }}
 {{- $unknown = without $unknown .alert }}
 {{- $_ := mergeOverwrite .labels ($values.alertLabels | default (dict)) }}
-{{- $_ = set .annotations "runbook_url" (replace "docs/alerts.md" $values.runbookUrl .annotations.runbook_url) }}
+{{- $_ = set .annotations "runbook_url" (replace "docs/operations/alerts.md" $values.runbookUrl .annotations.runbook_url) }}
 {{- if not (has .alert $values.disabledAlerts) }}
 {{- $rules = append $rules . }}
 {{- end }}

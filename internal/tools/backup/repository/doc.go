@@ -1,4 +1,4 @@
-// Package repository reads and writes the backups in a store. docs/backup-format.md specifies the format.
+// Package repository reads and writes the backups in a store. docs/internals/backup-format.md specifies the format.
 //
 // A timeline is the replication stream under one replication ID, and a [Position] in it names one state of a dataset.
 // A base is an RDB file at a position, and a segment is a piece of a stream. A fork says that two timelines are equal

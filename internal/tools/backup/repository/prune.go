@@ -14,8 +14,8 @@ import (
 const maxPause = 2 * time.Hour
 
 // Prune deletes the objects that the repository's retention does not ask for, and returns them. It needs no key.
-// docs/backup-format.md has the rules. If a base that would replace older ones is damaged, Prune keeps those, and
-// returns an error once. override, unless it is nil, changes the stored configuration for this call.
+// docs/internals/backup-format.md has the rules. If a base that would replace older ones is damaged, Prune keeps those,
+// and returns an error once. override, unless it is nil, changes the stored configuration for this call.
 func (r *Repository) Prune(ctx context.Context, now time.Time, override func(*Config)) ([]Object, error) {
 	r.forgetMissing()
 	c, err := r.Catalog(ctx)
