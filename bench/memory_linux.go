@@ -31,6 +31,8 @@ var datasets = []dataset{
 	{"The same with an expiry", func(i int) []string {
 		return append(setString(i), "EX", strconv.Itoa(100_000+i%1000))
 	}},
+	{"String key with a 300-byte value", func(i int) []string { return []string{"SET", key16(i), testValue(300, i)} }},
+	{"String key with a 2 KB value", func(i int) []string { return []string{"SET", key16(i), testValue(2000, i)} }},
 	{"Field of a large hash: 12 + 16 bytes", func(i int) []string {
 		return []string{"HSET", "hash", fmt.Sprintf("f:%010d", i), testValue(16, i)}
 	}},
