@@ -11,13 +11,18 @@ import (
 
 // TestDocsExamples runs the redis-cli examples of each documentation page in order, and checks their output.
 func TestDocsExamples(t *testing.T) {
-	for _, name := range []string{"search.md", "probabilistic.md", "timeseries.md"} {
+	pages := []string{
+		"guides/search.md", "reference/search.md",
+		"guides/probabilistic.md", "reference/probabilistic.md",
+		"guides/timeseries.md", "reference/timeseries.md",
+	}
+	for _, name := range pages {
 		t.Run(name, func(t *testing.T) { runDocsExamples(t, name) })
 	}
 }
 
 func runDocsExamples(t *testing.T, name string) {
-	page, err := os.ReadFile("../../../docs/guides/" + name)
+	page, err := os.ReadFile("../../../docs/" + name)
 	if err != nil {
 		t.Fatal(err)
 	}
