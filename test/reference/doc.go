@@ -11,5 +11,5 @@
 //	# Wait until ...                     repeats the next command until its reply matches
 //	# The nodes b and c fail for good.   kills those nodes
 //
-// Each example of the reference has its own servers. The examples of a guide share one.
+// A comment ends with a period. Each example of the reference has its own servers. The examples of a guide share one.
 package reference

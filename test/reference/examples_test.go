@@ -66,7 +66,7 @@ func parseSteps(t *testing.T, markdown, prompt string) (steps []step) {
 			case isCommand:
 				steps = append(steps, step{comments: comments, command: strings.TrimSpace(command)})
 				comments = ""
-			case strings.HasPrefix(line, "# "):
+			case strings.HasPrefix(line, "# ") && strings.HasSuffix(line, ".\n"): // unlike a heading of INFO
 				comments += line
 			case len(steps) == 0:
 				t.Fatalf("the example begins with %q instead of a prompt", line)
@@ -154,6 +154,9 @@ func (s *session) do(t *testing.T, line string) string {
 	}
 	if table, ok := shell.AppendRaftStatus(nil, &v); ok && shell.IsRaftStatus(args) {
 		return string(table)
+	}
+	if shell.IsVerbatim(args) {
+		return strings.ReplaceAll(string(reply.Text), "\r\n", "\n")
 	}
 	return string(shell.AppendReply(nil, &v))
 }

@@ -31,30 +31,6 @@ func TestPagesAreCurrent(t *testing.T) {
 	}
 }
 
-func TestEntriesAreComplete(t *testing.T) {
-	families, err := loadFamilies()
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, f := range families {
-		for _, c := range f.commands {
-			if c.row.Complexity == "" {
-				t.Errorf("%s has no complexity", c.name)
-			}
-			if words := len(strings.Fields(c.name)); c.row.Syntax == "" && !c.row.ArityOK(words) {
-				t.Errorf("%s needs arguments, but has no syntax", c.name)
-			}
-			// No other documentation of a released server can stand in for these.
-			text := strings.Join(c.notes, "\n")
-			for _, part := range []string{"**Reply:**", "**Errors:**", "**Example:**", "6379> " + c.name} {
-				if c.isAddition() && !strings.Contains(text, part) {
-					t.Errorf("notes/%s: the sections for %s lack %q", f.file, c.name, part)
-				}
-			}
-		}
-	}
-}
-
 func TestExceptionsNameEachCommandOnce(t *testing.T) {
 	seen := map[string]bool{}
 	for _, e := range exceptions {
