@@ -66,7 +66,7 @@ jobs:
   full:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 210 # "compressed" has two phases, each of which may take 90 minutes
     container:
       image: golang:1.26-bookworm
       options: --privileged --init --shm-size=1g

@@ -59,7 +59,7 @@ func makePackages(t *testing.T) (dir string) {
 			t.Fatal(err)
 		}
 	}
-	if err := b.chart(); err != nil {
+	if err := b.chart(""); err != nil {
 		t.Fatal(err)
 	}
 	if err := writeChecksums(b.out); err != nil {

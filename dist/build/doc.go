@@ -2,6 +2,7 @@
 //
 //	go -C dist run ./build                      all platforms, into bin/packages
 //	go -C dist run ./build -only linux/amd64
+//	go -C dist run ./build -tag v0.1.0 -image registry.example.com/vermilion      a release; see RELEASING.md
 //
 //	vermilion_VERSION_amd64.deb           replaces Debian's redis-server, redis-tools and redis-sentinel
 //	vermilion-VERSION-1.x86_64.rpm        the equivalent for Fedora and related distributions

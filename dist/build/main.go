@@ -1,11 +1,13 @@
 package main
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -26,33 +28,38 @@ var platforms = []platform{
 	{"linux", "amd64"}, {"linux", "arm64"}, {"darwin", "arm64"}, {"freebsd", "amd64"}, {"windows", "amd64"},
 }
 
+// options holds the command-line flags.
+type options struct{ out, only, tag, image string }
+
 func main() {
-	out := flag.String("o", "", "output `directory` (default bin/packages)")
-	only := flag.String("only", "", "comma-separated `platforms` to build for (default all)")
+	var opts options
+	flag.StringVar(&opts.out, "o", "", "output `directory` (default bin/packages)")
+	flag.StringVar(&opts.only, "only", "", "comma-separated `platforms` to build for (default all)")
+	flag.StringVar(&opts.tag, "tag", "", "fail unless the source is ready to be released under this `tag`")
+	flag.StringVar(&opts.image, "image", "", "the `registry/repository` from which the chart pulls the image")
 	flag.Parse()
-	if err := run(*out, *only); err != nil {
+	if err := run(opts); err != nil {
 		fmt.Fprintln(os.Stderr, "build:", err)
 		os.Exit(1)
 	}
 }
 
-func run(out, only string) error {
+func run(opts options) error {
 	src, err := findSource()
 	if err != nil {
 		return err
 	}
-	wanted, err := parsePlatforms(only)
+	if opts.tag != "" {
+		if err := src.checkRelease(opts.tag); err != nil {
+			return err
+		}
+	}
+	wanted, err := parsePlatforms(opts.only)
 	if err != nil {
 		return err
 	}
-	if out == "" {
-		out = filepath.Join(src.root, "bin", "packages")
-	}
-	// Remove the files of earlier builds, which would otherwise be listed in SHA256SUMS.
-	if err := os.RemoveAll(out); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(out, 0o755); err != nil {
+	out := cmp.Or(opts.out, filepath.Join(src.root, "bin", "packages"))
+	if err := prepareOutput(out); err != nil {
 		return err
 	}
 	work, err := os.MkdirTemp("", "vermilion-packages")
@@ -61,10 +68,36 @@ func run(out, only string) error {
 	}
 	defer os.RemoveAll(work) //nolint:errcheck // at worst, a temporary directory remains
 	b := newBuilder(src, out, work)
-	if err := b.build(wanted); err != nil {
+	if err := b.build(wanted, opts.image); err != nil {
 		return err
 	}
 	return writeChecksums(out)
+}
+
+// artifactName matches the files that a build of any version writes.
+var artifactName = regexp.MustCompile(`^(vermilion[-_]\d.*|SHA256SUMS)$`)
+
+// prepareOutput makes dir an empty directory, because all that it holds is listed in SHA256SUMS and published. It
+// deletes only the files of earlier builds.
+func prepareOutput(dir string) error {
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		return err
+	}
+	files, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, f := range files {
+		if f.IsDir() || !artifactName.MatchString(f.Name()) {
+			return fmt.Errorf("the output directory %s holds %s, which is not from a build", dir, f.Name())
+		}
+	}
+	for _, f := range files {
+		if err := os.Remove(filepath.Join(dir, f.Name())); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func parsePlatforms(only string) ([]platform, error) {
@@ -94,7 +127,11 @@ func newBuilder(src source, out, work string) *builder {
 	return &builder{source: src, out: out, work: work, programs: map[platform]string{}, notices: map[platform][]byte{}}
 }
 
-func (b *builder) build(wanted []platform) error {
+func (b *builder) build(wanted []platform, image string) error {
+	// The chart comes first, so that an invalid image name is reported before minutes of compilation.
+	if err := b.chart(image); err != nil {
+		return fmt.Errorf("chart: %w", err)
+	}
 	manuals, err := b.manuals(platform{runtime.GOOS, runtime.GOARCH})
 	if err != nil {
 		return err
@@ -113,9 +150,6 @@ func (b *builder) build(wanted []platform) error {
 		if err := b.image(p); err != nil {
 			return fmt.Errorf("image for %s: %w", p, err)
 		}
-	}
-	if err := b.chart(); err != nil {
-		return fmt.Errorf("chart: %w", err)
 	}
 	return b.writeSBOM(wanted)
 }

@@ -1,10 +1,12 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -49,6 +51,27 @@ func findSource() (source, error) {
 	t := time.Unix(n, 0).UTC()
 	built.Time = t.Format("20060102150405")
 	return source{root: root, time: t, version: version.Vermilion + "+" + built.Time, built: built}, nil
+}
+
+// releaseHeading matches the changelog's heading for this version, once it has a date.
+var releaseHeading = regexp.MustCompile(`(?m)^## ` + regexp.QuoteMeta(version.Vermilion) + ` \(\d{4}-\d\d-\d\d\)$`)
+
+// checkRelease returns an error if the source must not be released under a tag, which need not exist yet.
+func (s source) checkRelease(tag string) error {
+	if want := "v" + version.Vermilion; tag != want {
+		return fmt.Errorf("the tag is %s, but the source is %s", tag, want)
+	}
+	if s.built.Modified != "0" {
+		return errors.New("the working tree has uncommitted changes")
+	}
+	changelog, err := os.ReadFile(filepath.Join(s.root, "CHANGELOG.md"))
+	if err != nil {
+		return err
+	}
+	if !releaseHeading.Match(changelog) {
+		return fmt.Errorf(`CHANGELOG.md lacks the heading "## %s (YYYY-MM-DD)"`, version.Vermilion)
+	}
+	return nil
 }
 
 // output runs a command in dir and returns its standard output without the trailing newline.

@@ -1,0 +1,132 @@
+package compatibility
+
+import (
+	"archive/zip"
+	"bytes"
+	"errors"
+	"flag"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"vermilion/internal/base/version"
+	"vermilion/test/oracle"
+)
+
+var generate = flag.Bool("generate", false, "write the fixtures of the current version before testing")
+
+func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
+
+// recordedHost is the host of the peers that a fixture remembers. A server that loads the fixture dials them, and must
+// not reach the servers of other tests, which listen on 127.0.0.1.
+const recordedHost = "127.0.0.201"
+
+// A fixture is a kind of file that later versions must read.
+type fixture struct {
+	name string
+	// write creates the files in an empty directory, and check loads them from a copy of it.
+	write, check func(t *testing.T, r release, dir string)
+}
+
+var fixtures = []fixture{
+	{"rdb", writeRDB, checkRDB},
+	{"index-segment", writeSegment, checkSegment},
+	{"aof", writeAOF("yes"), checkAOF},
+	{"aof-without-preamble", writeAOF("no"), checkAOF},
+	{"backup", writeBackup, checkBackup},
+	{"encrypted-backup", writeEncryptedBackup, checkEncryptedBackup},
+	{"group", writeGroup, checkGroup},
+	{"durable-cluster", writeDurableCluster, checkDurableCluster},
+	{"configuration", writeConfiguration, checkConfiguration},
+	{"cluster", writeCluster, checkCluster},
+	{"sentinel", writeSentinel, checkSentinel},
+}
+
+// A release is a version that has a directory in testdata.
+type release string
+
+const current = release(version.Vermilion)
+
+func (r release) file(name string) string { return filepath.Join("testdata", string(r), name) }
+
+func TestFixtures(t *testing.T) {
+	for _, f := range fixtures {
+		t.Run(f.name, func(t *testing.T) {
+			t.Parallel()
+			if *generate {
+				f.generate(t)
+			}
+			if _, err := os.Stat(f.archive(current)); err != nil {
+				t.Errorf("%v; doc.go explains how to write the fixtures of a new version", err)
+			}
+			archives, err := filepath.Glob(f.archive("*"))
+			must(t, err)
+			for _, archive := range archives {
+				name := filepath.Base(filepath.Dir(archive))
+				t.Run(name, func(t *testing.T) { f.check(t, release(name), unpack(t, archive)) })
+			}
+		})
+	}
+}
+
+func (f fixture) archive(r release) string { return r.file(f.name + ".zip") }
+
+func (f fixture) generate(t *testing.T) {
+	archive := f.archive(current)
+	if _, err := os.Stat(archive); !errors.Is(err, fs.ErrNotExist) {
+		t.Fatalf("%s exists; delete it first, but only if %s has not been released", archive, current)
+	}
+	dir := t.TempDir()
+	// The end of the subtest stops its servers.
+	if !t.Run("generate", func(t *testing.T) { f.write(t, current, dir) }) {
+		t.FailNow()
+	}
+	var data bytes.Buffer
+	w := zip.NewWriter(&data)
+	must(t, w.AddFS(os.DirFS(dir)))
+	must(t, w.Close())
+	must(t, os.WriteFile(archive, data.Bytes(), 0o644))
+}
+
+func unpack(t *testing.T, archive string) (dir string) {
+	t.Helper()
+	r, err := zip.OpenReader(archive)
+	must(t, err)
+	defer r.Close()
+	dir = t.TempDir()
+	must(t, os.CopyFS(dir, r))
+	return dir
+}
+
+// start runs a server in dir until the test ends, and returns a connection to it.
+func start(t *testing.T, dir string, args ...string) *oracle.Client {
+	t.Helper()
+	return launch(t, oracle.Ours(t), dir, oracle.Options{Args: args, TCP: true}).Client(t)
+}
+
+func launch(t *testing.T, bin oracle.Binary, dir string, options oracle.Options) *oracle.Server {
+	t.Helper()
+	s, err := oracle.Launch(bin, dir, options)
+	must(t, err)
+	t.Cleanup(func() {
+		if err := s.Stop(); err != nil || t.Failed() {
+			t.Errorf("the server has stopped (%v):\n%s", err, s.Log.Tail())
+		}
+	})
+	return s
+}
+
+func read(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	must(t, err)
+	return string(text)
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}

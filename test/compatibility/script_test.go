@@ -1,0 +1,96 @@
+package compatibility
+
+import (
+	"strings"
+	"testing"
+
+	"vermilion/internal/base/words"
+	"vermilion/test/oracle"
+)
+
+// The scripts of a release, and the values of PART in them.
+const (
+	dataScript     = "data.txt"
+	settingsScript = "settings.txt"
+
+	snapshotPart = "snapshot"
+	logPart      = "log"
+)
+
+// A target is a connection to a server, or a Raft group.
+type target interface {
+	Must(t testing.TB, argv ...string) oracle.Reply
+}
+
+// A query is a command line with its expected reply.
+type query struct{ line, reply string }
+
+func (r release) parse(t *testing.T, part string, scripts []string) (writes []string, queries []query) {
+	t.Helper()
+	for _, script := range scripts {
+		text := strings.ReplaceAll(read(t, r.file(script)), "PART", part)
+		for line := range strings.SplitSeq(text, "\n") {
+			if line == "" || line[0] == '#' {
+				continue
+			}
+			if command, reply, isQuery := strings.Cut(line, " => "); isQuery {
+				queries = append(queries, query{command, reply})
+			} else {
+				writes = append(writes, line)
+			}
+		}
+	}
+	return writes, queries
+}
+
+// write sends the writes of one part.
+func (r release) write(t *testing.T, to target, part string, scripts ...string) {
+	t.Helper()
+	writes, _ := r.parse(t, part, scripts)
+	for _, line := range writes {
+		send(t, to, line)
+	}
+}
+
+// check sends the queries of both parts.
+func (r release) check(t *testing.T, to target, scripts ...string) {
+	t.Helper()
+	for _, part := range []string{snapshotPart, logPart} {
+		_, queries := r.parse(t, part, scripts)
+		for _, q := range queries {
+			want(t, to, q.line, q.reply)
+		}
+	}
+}
+
+func want(t *testing.T, to target, line, reply string) {
+	t.Helper()
+	if got := send(t, to, line); got != reply {
+		t.Errorf("%s: got %q, want %q", line, got, reply)
+	}
+}
+
+// send runs a command line, which is quoted as for redis-cli, and returns the texts in its reply.
+func send(t *testing.T, to target, line string) string {
+	t.Helper()
+	args, _, ok := words.Split(nil, []byte(line), nil)
+	if !ok {
+		t.Fatalf("unbalanced quotes: %s", line)
+	}
+	var argv []string
+	for _, arg := range args {
+		argv = append(argv, string(arg))
+	}
+	return flatten(to.Must(t, argv...))
+}
+
+func flatten(r oracle.Reply) string {
+	if len(r.Elems) == 0 {
+		return string(r.Text)
+	}
+	var texts []string
+	for _, element := range r.Elems {
+		texts = append(texts, flatten(element))
+	}
+	return strings.Join(texts, " ")
+}
