@@ -15,7 +15,7 @@ import (
 
 var tableSizes = flag.String("nodes", "10", "cluster sizes for TestScaleTable, separated by commas")
 
-// TestScaleTable prints the table in the section "Scale" of docs/operations/cluster.md:
+// TestScaleTable prints the table in docs/internals/cluster-scale.md:
 //
 //	go test ./internal/cluster -run ScaleTable -v -timeout 0 -nodes 10,100,1000
 func TestScaleTable(t *testing.T) {

@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// TestMonitoringPage checks that every INFO field and log line named in docs/operations/monitoring.md occurs in the
+// TestMonitoringPage checks that every INFO field and log line named in the pages on monitoring occurs in the
 // server's code.
 func TestMonitoringPage(t *testing.T) {
 	var code strings.Builder
@@ -26,15 +26,18 @@ func TestMonitoringPage(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	fields := fieldsNamed(readDoc(t, "../../docs/operations/monitoring.md"))
+	var fields []string
+	for _, name := range []string{"operations/monitoring.md", "reference/info.md", "reference/metrics.md"} {
+		fields = append(fields, fieldsNamed(readDoc(t, "../../docs/"+name))...)
+	}
 	if len(fields) < 30 {
-		t.Fatalf("found only the fields %q in the page, want at least 30", fields)
+		t.Fatalf("found only the fields %q in the pages, want at least 30", fields)
 	}
 	// A line may be built of several literals.
 	joined := regexp.MustCompile(`" \+\s+"`).ReplaceAllString(code.String(), "")
 	for _, f := range fields {
 		if !strings.Contains(joined, f) && !strings.Contains(joined, strings.Trim(f, `"`)+"=") { // fields within a line
-			t.Errorf("the page names %q, which the server's code does not have", f)
+			t.Errorf("a page names %q, which the server's code does not have", f)
 		}
 	}
 }

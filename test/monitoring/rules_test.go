@@ -126,7 +126,7 @@ func TestRunbooks(t *testing.T) {
 	if n := strings.Count(page, "\n### Vermilion"); n != len(rules) {
 		t.Errorf("there are %d runbooks for %d alerts", n, len(rules))
 	}
-	for _, link := range regexp.MustCompile(`\]\(([\w-]+\.md)?#([^)]+)\)`).FindAllStringSubmatch(page, -1) {
+	for _, link := range regexp.MustCompile(`\]\(([\w./-]+\.md)?#([^)]+)\)`).FindAllStringSubmatch(page, -1) {
 		path := root + runbooks
 		if link[1] != "" {
 			path = root + "docs/operations/" + link[1]

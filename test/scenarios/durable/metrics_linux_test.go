@@ -16,7 +16,11 @@ import (
 // Every field of INFO raft is documented and exported, and the documentation names only metrics that exist.
 func TestMetrics(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../../docs/operations/monitoring.md")
+	infoPage, err := os.ReadFile("../../../docs/reference/info.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	metricsPage, err := os.ReadFile("../../../docs/reference/metrics.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -43,11 +47,11 @@ func TestMetrics(t *testing.T) {
 		if !exported.Match(metrics) {
 			t.Errorf("%s is neither a metric nor a label", field)
 		}
-		if !strings.Contains(string(page), "`"+field+"`") {
+		if !strings.Contains(string(infoPage), "`"+field+"`") {
 			t.Errorf("%s is not documented", field)
 		}
 	}
-	for _, name := range regexp.MustCompile(`vermilion_raft_\w+`).FindAllString(string(page), -1) {
+	for _, name := range regexp.MustCompile(`vermilion_raft_\w+`).FindAllString(string(metricsPage), -1) {
 		if !strings.Contains(string(metrics), "TYPE "+name+" ") {
 			t.Errorf("the documentation names %s, which does not exist", name)
 		}
