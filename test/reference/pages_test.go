@@ -3,7 +3,6 @@ package reference
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -116,34 +115,5 @@ func TestAvailability(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-var (
-	linkPattern    = regexp.MustCompile(`\]\(([^)#]*)#?([^)]*)\)`)
-	headingPattern = regexp.MustCompile(`(?m)^#+ (.*)$`)
-	notInAnchor    = regexp.MustCompile(`[^\w -]`)
-)
-
-func TestLinks(t *testing.T) {
-	t.Parallel()
-	anchors := map[string]map[string]bool{} // by file
-	for _, path := range append(referencePages(), guides...) {
-		for _, link := range linkPattern.FindAllStringSubmatch(readFile(t, path), -1) {
-			target := path
-			if link[1] != "" {
-				target = filepath.Join(filepath.Dir(path), link[1])
-			}
-			if anchors[target] == nil {
-				anchors[target] = map[string]bool{"": true}
-				for _, heading := range headingPattern.FindAllStringSubmatch(readFile(t, target), -1) {
-					words := notInAnchor.ReplaceAllString(strings.ToLower(heading[1]), "")
-					anchors[target][strings.ReplaceAll(words, " ", "-")] = true
-				}
-			}
-			if !anchors[target][link[2]] {
-				t.Errorf("%s links to #%s, but %s has no such heading", path, link[2], target)
-			}
-		}
 	}
 }

@@ -1,0 +1,30 @@
+# The documentation site: "mkdocs serve" shows it, and "mkdocs build --strict" writes it to bin/site. It needs the Debian
+# packages mkdocs and mkdocs-material. The navigation comes from docs/README.md; see dist/site/hooks.py.
+site_name: Vermilion
+site_description: A Redis-compatible in-memory database
+site_url: !ENV [SITE_URL, null]
+repo_url: !ENV [REPO_URL, null]
+edit_uri: ""
+site_dir: bin/site
+
+hooks:
+  - dist/site/hooks.py
+
+theme:
+  name: material
+  font: false # the site loads no fonts from other servers
+  icon:
+    logo: material/database
+  palette:
+    primary: red
+    accent: deep orange
+  features:
+    - navigation.tabs
+    - navigation.top
+
+markdown_extensions:
+  - pymdownx.highlight
+  - pymdownx.superfences
+  - toc:
+      permalink: true
+      toc_depth: 3
