@@ -265,6 +265,8 @@ func TestVermilionOnlyNotes(t *testing.T) {
 		s := oracle.Start(t, bin, oracle.Options{TCP: true})
 		p := open(t, s, "#/config")
 		p.sees(maxmemoryDescription)
+		p.fill("input[type=search]", "jemalloc")
+		p.sees("jemalloc-bg-thread")
 		if shown, isOurs := strings.Contains(p.text(), "No effect"), strings.HasSuffix(t.Name(), "ours"); shown != isOurs {
 			t.Errorf("the page says of some parameters that they have no effect: %t", shown)
 		}

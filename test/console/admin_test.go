@@ -2,10 +2,12 @@ package console
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
 	"vermilion/docs"
+	"vermilion/internal/config"
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
@@ -88,6 +90,59 @@ func TestConfig(t *testing.T) {
 	oracle.Eventually(t, "that the policy is changed", func() bool {
 		return strings.Contains(c.Must(t, "CONFIG", "GET", "maxmemory-policy").String(), "allkeys-lru")
 	})
+}
+
+// listedParameters returns the names in the configuration view, from top to bottom.
+func (p *page) listedParameters() []string {
+	p.t.Helper()
+	return strings.Fields(p.eval(`[...document.querySelectorAll('td:first-child > code')]
+		.map((el) => el.textContent).join(' ')`))
+}
+
+// The view has every parameter, although CONFIG GET * leaves out Vermilion's own, and does not need INFO for that.
+func TestConfigListsOwnParameters(t *testing.T) {
+	t.Parallel()
+	for _, mode := range []string{"redis", "valkey"} {
+		t.Run(mode, func(t *testing.T) {
+			t.Parallel()
+			s := oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true, Args: []string{"--compatibility", mode}})
+			c := s.Client(t)
+			c.Must(t, "ACL", "SETUSER", "default", "-info")
+			p := open(t, s, "#/config")
+			p.press(`[aria-label="Change value-compression"]`)
+			p.choose("dialog select", "yes")
+			p.press("dialog button.primary")
+			p.sees("value-compression was changed.")
+			if value := c.Must(t, "CONFIG", "GET", "value-compression").Elems[1].Text; string(value) != "yes" {
+				t.Errorf("value-compression is %s", value)
+			}
+			p.press("[name=minor]")
+			listed := p.listedParameters()
+			for _, param := range config.Params() {
+				if !slices.Contains(listed, param.Name) {
+					t.Errorf("%s is not listed", param.Name)
+				}
+			}
+		})
+	}
+}
+
+// A parameter that has no effect or is hidden comes last, and only if it is modified or searched for.
+func TestConfigListsMinorParametersLast(t *testing.T) {
+	t.Parallel()
+	s := oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true, Args: []string{"--activerehashing", "no"}})
+	p := open(t, s, "#/config")
+	p.sees(maxmemoryDescription)
+	listed := p.listedParameters()
+	if slices.Contains(listed, "jemalloc-bg-thread") || slices.Contains(listed, "clock-offset") {
+		t.Errorf("minor parameters with their default values are listed: %s", listed)
+	}
+	if last := listed[len(listed)-1]; last != "activerehashing" {
+		t.Errorf("the last parameter is %s, want activerehashing", last)
+	}
+	p.fill("input[type=search]", "jemalloc")
+	p.sees("jemalloc-bg-thread")
+	p.checkViewports("config-minor")
 }
 
 func TestRoles(t *testing.T) {

@@ -68,6 +68,32 @@ func TestProductVersion(t *testing.T) {
 	open(t, s, "").sees(vermilion + " (compatible with Valkey " + version.Valkey + ")")
 }
 
+// The header names the console, and next to it the product that the server really is.
+func TestHeaderNamesProduct(t *testing.T) {
+	t.Parallel()
+	products := map[string]string{
+		"ours": "Vermilion " + version.Vermilion, "redis7": "Redis 7.", "redis8": "Redis 8.", "valkey9": "Valkey 9.",
+	}
+	everyServer(t, func(t *testing.T, bin oracle.Binary) {
+		s := oracle.Start(t, bin, oracle.Options{TCP: true})
+		p := open(t, s, "#/keys")
+		p.sees("Vermilion console\n" + s.Addr + "\n" + products[path.Base(t.Name())])
+		if title := p.eval("document.title"); title != "Keys – "+s.Addr+" – Vermilion console" {
+			t.Errorf("the title is %q", title)
+		}
+	})
+}
+
+// A finding that all nodes share does not list their addresses.
+func TestFindingOfAllNodes(t *testing.T) {
+	t.Parallel()
+	nodes := cluster(t, 2)
+	p := open(t, nodes[0], "")
+	p.sees("All nodes: No memory limit is set.")
+	nodes[0].Client(t).Must(t, "CONFIG", "SET", "maxmemory", "1gb")
+	p.sees(nodes[1].Addr + ": No memory limit is set.")
+}
+
 // The labels of a chart must not overlap. At 1360 pixels there are four charts per row, each close to its minimum width.
 func TestChartLabels(t *testing.T) {
 	t.Parallel()

@@ -38,7 +38,7 @@ func TestFirstPaint(t *testing.T) {
 	if _, err := chromedp.Call(p.ctx, browser.Navigate, browser.NavigateParams{URL: slow.URL}); err != nil {
 		t.Fatal(err)
 	}
-	p.sees("redis-console")
+	p.sees("Vermilion console")
 	p.eval(`new Promise((done) => new PerformanceObserver((list) =>
 		list.getEntriesByName('first-contentful-paint').length && done(''))
 		.observe({ type: 'paint', buffered: true }))`)

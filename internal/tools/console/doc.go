@@ -99,8 +99,9 @@
 //
 // There is no unmount hook. Leaving the view aborts ctx.signal, which cancels everything started through ctx; pass the
 // signal to any listener on document or window. page/context.js documents ctx, page/ui.js has the tables, dialogs and
-// number formats, and page/chart.js has the charts. Styles for one view go in page/views/NAME.css, inside
-// .view.NAME { }. To prevent cross-site scripting, insert data from the server only as text, through the helper h.
+// number formats, page/time.js has the date format, and page/chart.js has the charts. Styles for one view go in
+// page/views/NAME.css, inside .view.NAME { }. To prevent cross-site scripting, insert data from the server only as
+// text, through the helper h.
 //
 // The editor for a data type is page/views/values/TYPE.js, listed in the index.js of that folder.
 //

@@ -19,6 +19,7 @@ type parameter struct {
 	Group   string   `json:"group"`
 	Fixed   bool     `json:"fixed"`  // can be set only at startup
 	Secret  bool     `json:"secret"` // sensitive, such as a password
+	Minor   bool     `json:"minor"`  // has no effect in Vermilion, or is hidden from the patterns of CONFIG GET
 }
 
 var (
@@ -46,6 +47,7 @@ var parameters = sync.OnceValue(func() (list []parameter) {
 		param := parameter{Names: []string{p.Name}, Default: p.Default, Values: row[2], Group: group,
 			Meaning: link.ReplaceAllString(row[3], "$1"),
 			Fixed:   p.Flags.Has(config.Immutable), Secret: p.Flags.Has(config.Sensitive)}
+		param.Minor = p.Flags.Has(config.Hidden) || strings.Contains(param.Meaning, "No effect")
 		for _, name := range []string{p.Alias, p.Valkey} {
 			if name != "" {
 				param.Names = append(param.Names, name)

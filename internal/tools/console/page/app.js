@@ -3,9 +3,11 @@
 
 import * as api from './api.js';
 import { Context } from './context.js';
-import { parseInfo, numbered } from './info.js';
+import { parseInfo, numbered, product } from './info.js';
 import { field, h, icon, notice, plural } from './ui.js';
 import { views } from './views/index.js';
+
+const brand = 'Vermilion console';
 
 /** @type {App} */
 const app = {
@@ -98,7 +100,7 @@ function showLogin(message) {
 		}
 		button.disabled = false;
 	};
-	document.title = 'Log in – redis-console';
+	document.title = 'Log in – ' + brand;
 	document.body.replaceChildren(
 		servers.length > 1 ? h('header', serverSelector()) : '',
 		h(
@@ -106,7 +108,7 @@ function showLogin(message) {
 			h(
 				'form.card',
 				{ onsubmit: submit },
-				h('h1', icon('logo'), 'redis-console'),
+				h('h1', icon('logo'), brand),
 				h('p.muted', 'Log in with your credentials for the server.'),
 				field('User', {
 					name: 'user',
@@ -148,7 +150,8 @@ function serverSelector() {
 		'div.server',
 		servers.length > 1 ? choice : h('strong', title),
 		thisServer.production && h('span.production', 'production'),
-		app.session && h('span.muted', app.session.user),
+		h('span.product.muted'),
+		app.session && h('span.muted', 'user ' + app.session.user),
 	);
 	el.style.setProperty('--mark', thisServer.color || (thisServer.production ? 'var(--bad)' : 'transparent'));
 	return el;
@@ -189,6 +192,7 @@ function showFrame() {
 		),
 		h(
 			'header',
+			h('strong.brand', brand),
 			serverSelector(),
 			readOnlyLabel,
 			databases,
@@ -202,6 +206,16 @@ function showFrame() {
 		h('main', { id: 'content', tabindex: -1 }),
 	);
 	fillDatabases(databases);
+	fillProduct(document.querySelector('.product'));
+}
+
+// fillProduct says what the server is. The label stays empty if the server does not tell; the views report why.
+async function fillProduct(label) {
+	if (app.permissions.INFO) {
+		const [reply] = await api.pipeline([['INFO', 'server']]).catch(() => []);
+		const text = api.decode(reply);
+		label.textContent = typeof text === 'string' ? product(parseInfo(text)) : '';
+	}
 }
 
 const databaseLabel = (number, keys) => `db ${number}` + (keys ? ' · ' + plural(keys, 'key') : '');
@@ -292,7 +306,8 @@ function route() {
 		link.href = hashFor(link.dataset.view);
 		link.toggleAttribute('aria-current', link.dataset.view === view.name);
 	}
-	document.title = `${view.title} – ${document.querySelector('.server :is(strong, :checked)').textContent}`;
+	const server = document.querySelector('.server :is(strong, :checked)').textContent;
+	document.title = `${view.title} – ${server} – ${brand}`;
 	const el = h('div.view.' + view.name, h('h1', view.title));
 	if (view.perNode && app.session.raft) {
 		const scope = app.session.durableCluster

@@ -1,5 +1,6 @@
 // Time series charts.
 
+import { formatSecond, today } from './time.js';
 import { h, svg } from './ui.js';
 
 const width = 300;
@@ -51,16 +52,12 @@ export function chart(title, format) {
 	return { el, show };
 }
 
-// timeLabels returns the labels for the start, the middle and the end of an axis, in the browser's time zone.
+// timeLabels returns the labels for the start, the middle and the end of an axis. Today's date is left out for space.
 function timeLabels(begin, span) {
-	const isToday = new Date(begin).toDateString() === new Date().toDateString();
-	/** @type {Intl.DateTimeFormatOptions} */
-	const detail = isToday ? { second: '2-digit' } : { month: 'short', day: 'numeric' };
-	/** @type {Intl.DateTimeFormatOptions} */
-	const format = { hour: '2-digit', minute: '2-digit', hourCycle: 'h23', ...detail };
-	return [begin, begin + span / 2, begin + span]
-		.map((time) => new Date(time))
-		.map((date) => h('time', { datetime: date.toISOString() }, date.toLocaleString('en', format)));
+	const isToday = formatSecond(begin).startsWith(today());
+	return [begin, begin + span / 2, begin + span].map((time) =>
+		h('time', { datetime: new Date(time).toISOString() }, formatSecond(time).slice(isToday ? 11 : 0)),
+	);
 }
 
 // splitAtGaps splits points into runs without null values.

@@ -16,11 +16,15 @@ export function parseInfo(text) {
 // isVermilion reports whether the server is Vermilion. Some advice differs between products.
 export const isVermilion = (info) => info.vermilion_version !== undefined;
 
-// productVersion returns the server's name and version. For Vermilion it adds the product that Vermilion emulates.
-export function productVersion(info) {
-	const product = info.valkey_version ? 'Valkey ' + info.valkey_version : 'Redis ' + info.redis_version;
-	return isVermilion(info) ? `Vermilion ${info.vermilion_version} (compatible with ${product})` : product;
-}
+const compatibleProduct = (info) =>
+	info.valkey_version ? 'Valkey ' + info.valkey_version : 'Redis ' + info.redis_version;
+
+// product returns the server's name and version.
+export const product = (info) => (isVermilion(info) ? 'Vermilion ' + info.vermilion_version : compatibleProduct(info));
+
+// productVersion is like product. For Vermilion it adds the product that Vermilion emulates.
+export const productVersion = (info) =>
+	product(info) + (isVermilion(info) ? ` (compatible with ${compatibleProduct(info)})` : '');
 
 // sinceSave returns the seconds since the last save, or since the start if there was none, by the server's clock.
 export const sinceSave = (info) =>

@@ -69,7 +69,7 @@ export default {
 		);
 		const search = h('input', {
 			type: 'search',
-			placeholder: 'Filter by name, address, user or command',
+			placeholder: 'Name, address, user or command',
 			'aria-label': 'Find',
 			oninput: show,
 		});

@@ -2,7 +2,6 @@
 
 import { pairs, parameters } from '../api.js';
 import { checkedWrite } from '../checked-write.js';
-import { isVermilion, parseInfo } from '../info.js';
 import { count, dialog, field, h, notice, table } from '../ui.js';
 
 // Parameters whose default is computed at startup.
@@ -22,7 +21,8 @@ export default {
 
 	mount(el, ctx) {
 		let known; // parameter descriptions by name
-		let rows = []; // {name, value, about, changed}
+		let patterns = ['*']; // the arguments of CONFIG GET
+		let rows = []; // {name, value, about, changed, minor}
 		const formatValue = (row, value) => (row.about?.secret && value ? '••••••' : value === '' ? '""' : value);
 		const list = table(
 			[
@@ -50,19 +50,15 @@ export default {
 			'aria-label': 'Find',
 			oninput: show,
 		});
-		const groups = h('select', { 'aria-label': 'Group', onchange: show });
+		const groups = h('select', { 'aria-label': 'Group', onchange: show }, h('option', { value: '' }, 'All groups'));
 		const onlyChanged = h('input', { type: 'checkbox', onchange: show });
+		const showMinor = h('input', { type: 'checkbox', name: 'minor', onchange: show });
+		const minorLabel = h('label', { hidden: true }, showMinor, ' Show unused and hidden');
 		const state = h('span.muted', { role: 'status' });
 		const rewrite = h('button', { type: 'button', onclick: save }, 'Save to file');
 		el.append(
-			h(
-				'div.tools',
-				search,
-				groups,
-				h('label', onlyChanged, ' Modified only'),
-				state,
-				ctx.may('CONFIG REWRITE') && rewrite,
-			),
+			h('div.tools', search, groups, h('label', onlyChanged, ' Modified only'), minorLabel),
+			h('div.tools', state, ctx.may('CONFIG REWRITE') && rewrite),
 			h('section.card', list.el),
 		);
 
@@ -137,6 +133,7 @@ export default {
 			const text = search.value.toLowerCase();
 			const visible = rows.filter(
 				(row) =>
+					(!row.minor || row.changed || showMinor.checked || text || groups.value) &&
 					(!onlyChanged.checked || row.changed) &&
 					(!groups.value || row.about?.group === groups.value) &&
 					(row.name + ' ' + (row.about?.meaning ?? '')).toLowerCase().includes(text),
@@ -146,27 +143,23 @@ export default {
 			list.show(visible);
 		}
 
-		// describe returns the parameter descriptions. "No effect" notes apply only to Vermilion and are otherwise
-		// removed.
+		// describe returns the parameter descriptions, and adapts the view to the server's product.
 		async function describe() {
 			const all = await parameters();
-			const isVermilionServer = ctx.may('INFO') && isVermilion(parseInfo(await ctx.run('INFO', 'server')));
-			return isVermilionServer
-				? all
-				: all.map((about) => ({ ...about, meaning: about.meaning.split(/(?:^|\. )No effect/)[0] }));
+			// Only Vermilion has this parameter. INFO would need another permission.
+			if (pairs(await ctx.run('CONFIG', 'GET', 'compatibility')).length === 0) {
+				const withoutNote = (meaning) => meaning.split(/(?:^|\. )No effect/)[0];
+				return all.map((about) => ({ ...about, minor: false, meaning: withoutNote(about.meaning) }));
+			}
+			// In Vermilion, * matches only the parameters that Redis or Valkey has.
+			patterns = ['*', ...all.map((about) => about.names[0])];
+			minorLabel.hidden = false;
+			return all;
 		}
 
 		async function load() {
-			if (!known) {
-				const all = await describe();
-				known = new Map(all.flatMap((about) => about.names.map((name) => [name, about])));
-				const names = [...new Set(all.map((about) => about.group))];
-				groups.replaceChildren(
-					h('option', { value: '' }, 'All groups'),
-					...names.map((name) => h('option', name)),
-				);
-			}
-			const values = new Map(pairs(await ctx.run('CONFIG', 'GET', '*')));
+			known ??= new Map((await describe()).flatMap((about) => about.names.map((name) => [name, about])));
+			const values = new Map(pairs(await ctx.run('CONFIG', 'GET', ...patterns)));
 			rows = [...values]
 				.map(([name, value]) => {
 					const about = known.get(name);
@@ -175,12 +168,17 @@ export default {
 						name,
 						value,
 						about,
+						minor: about?.minor ?? false,
 						changed: about && value !== about.default && !computedDefaults.includes(name),
 					};
 				})
 				// Show a parameter with aliases only under its preferred name.
 				.filter(({ name, about }) => !about || name === about.names.find((other) => values.has(other)))
-				.sort((a, b) => (a.name < b.name ? -1 : 1));
+				.sort((a, b) => a.minor - b.minor || (a.name < b.name ? -1 : 1));
+			if (groups.length === 1) {
+				const names = new Set(rows.flatMap((row) => row.about?.group ?? []));
+				groups.append(...[...names].sort().map((name) => h('option', name)));
+			}
 			show();
 		}
 

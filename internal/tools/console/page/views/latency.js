@@ -3,6 +3,7 @@
 import { pairs } from '../api.js';
 import { chart } from '../chart.js';
 import { parseInfo } from '../info.js';
+import { formatSecond } from '../time.js';
 import { count, dialog, field, h, isInteracting, micros, abbreviate, table } from '../ui.js';
 import { Nodes, describeThreshold } from './nodes.js';
 
@@ -138,8 +139,8 @@ export default {
 							[time * 1000, 0],
 						]);
 						const first = [points[0][0] - 60_000, 0];
-						const last = new Date(history.at(-1)[0] * 1000);
-						card.show([first, ...points.slice(0, -1)], { text: 'at ' + last.toLocaleTimeString() });
+						const last = formatSecond(history.at(-1)[0] * 1000);
+						card.show([first, ...points.slice(0, -1)], { text: 'at ' + last });
 					}
 					return card.el;
 				}),

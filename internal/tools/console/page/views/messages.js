@@ -1,6 +1,7 @@
 // The messages view: a live feed of Pub/Sub messages or new stream entries.
 
 import { pairs } from '../api.js';
+import { formatSecond } from '../time.js';
 import { count, field, h, notice, plural, table } from '../ui.js';
 
 const maxMessages = 500;
@@ -47,7 +48,7 @@ class Feed {
 		this.stop = h('button', { type: 'button', hidden: true, onclick: () => this.end() }, 'Stop');
 		this.list = table(
 			[
-				{ title: 'Time', cell: ({ time }) => time.toLocaleTimeString('sv') },
+				{ title: 'Time', cell: ({ time }) => h('time', formatSecond(time)) },
 				{ title: 'From', cell: ({ from }) => h('code', String(from)) },
 				{ title: 'Message', cell: ({ text }) => h('code.long', text) },
 			],
@@ -115,7 +116,7 @@ class Feed {
 				throw message;
 			}
 			if (String(message[0]) === 'pmessage') {
-				this.add(new Date(), message[2], String(message[3]));
+				this.add(Date.now(), message[2], String(message[3]));
 			}
 		});
 	}
@@ -126,7 +127,7 @@ class Feed {
 		const show = (entries) => {
 			for (const [id, fields] of entries) {
 				const text = pairs(fields).map(([name, value]) => `${name}=${value}`);
-				this.add(new Date(Number(id.split('-')[0])), id, text.join('  '));
+				this.add(id.split('-')[0], id, text.join('  '));
 			}
 		};
 		const before = await ctx.run('XREVRANGE', key, '+', '-', 'COUNT', initialEntries);

@@ -197,7 +197,7 @@ function allFindings(group, { infos }, before) {
 	}
 	const own = [...found.values()].map(({ names, text, ...rest }) => ({
 		...rest,
-		text: `${names.join(', ')}: ${text}`,
+		text: `${names.length === group.servers.length ? 'All nodes' : names.join(', ')}: ${text}`,
 	}));
 	return [...problems(group).filter(({ bad }) => bad || group.isDurable), ...own];
 }

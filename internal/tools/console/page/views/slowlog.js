@@ -1,6 +1,7 @@
 // The slow log view. With COMMANDLOG (Valkey, Vermilion) it also shows large requests and replies.
 
 import { Bytes } from '../api.js';
+import { formatSecond } from '../time.js';
 import { bytes, count, dialog, field, h, isInteracting, micros, notice, table } from '../ui.js';
 import { Nodes, describeThreshold } from './nodes.js';
 
@@ -61,7 +62,7 @@ export default {
 			[
 				{
 					title: 'Time',
-					cell: ({ time }) => h('time', new Date(time * 1000).toLocaleString()),
+					cell: ({ time }) => h('time', formatSecond(time * 1000)),
 					sortBy: ({ time, id }) => time + id / 1e9, // the ID breaks ties within a second
 				},
 				{ title: measure, number: true, cell: ({ size }) => kind.show(size), sortBy: ({ size }) => size },

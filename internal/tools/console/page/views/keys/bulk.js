@@ -2,6 +2,7 @@
 // file.
 
 import { exportKeys, importFile, displayName } from '../../api.js';
+import { today } from '../../time.js';
 import { bytes, count, field, h, icon, notice, plural } from '../../ui.js';
 import { resetPanel } from './key.js';
 import { typeTitle } from '../values/index.js';
@@ -120,7 +121,7 @@ async function downloadExport(output, ctx, { pattern, type, found }) {
 		bar.value = done;
 	}
 	const address = URL.createObjectURL(new Blob(parts, { type: 'text/plain' }));
-	const link = h('a', { href: address, download: `keys-${new Date().toISOString().slice(0, 10)}.redis` }, 'Download');
+	const link = h('a', { href: address, download: `keys-${today()}.redis` }, 'Download');
 	output.replaceChildren(h('p', `${plural(done, 'key')} exported as Redis commands.`), h('div.actions', link));
 	link.click();
 }

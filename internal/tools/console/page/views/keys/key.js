@@ -2,6 +2,7 @@
 
 import { exportKeys, displayName } from '../../api.js';
 import { checkedWrite } from '../../checked-write.js';
+import { formatSecond } from '../../time.js';
 import { bytes, dialog, duration, field, h, icon, notice, plural } from '../../ui.js';
 import { promptValues } from '../values/elements.js';
 import { values } from '../values/index.js';
@@ -88,7 +89,7 @@ export async function showKey(panel, view, key, changed) {
 			// Servers older than Redis 7.0 lack PEXPIRETIME.
 			const seen = expires instanceof Error ? [['TYPE', key], type] : [['PEXPIRETIME', key], expires];
 			const describeValue = ([at]) =>
-				at > 0 ? 'expires at ' + new Date(at).toLocaleString() : at === -1 ? 'no expiration' : null;
+				at > 0 ? 'expires at ' + formatSecond(at) : at === -1 ? 'no expiration' : null;
 			if (answer) {
 				view.try(
 					async () =>

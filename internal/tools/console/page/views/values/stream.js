@@ -1,6 +1,7 @@
 // The editor for streams: entries and consumer groups.
 
 import { pairs } from '../../api.js';
+import { formatSecond, parseTime } from '../../time.js';
 import { field, h } from '../../ui.js';
 import {
 	promptValues,
@@ -26,7 +27,7 @@ function parseFields(text) {
 // entryTime returns the time in an entry's ID, or '' if the ID is not a plausible timestamp.
 function entryTime(id) {
 	const time = Number(id.split('-')[0]);
-	return time > 1e12 && time < 1e14 ? new Date(time).toLocaleString('sv') : '';
+	return time > 1e12 && time < 1e14 ? formatSecond(time) : '';
 }
 
 const entryFields = (fields) =>
@@ -75,10 +76,10 @@ export default {
 		});
 
 		const order = h('select', { name: 'order' }, h('option', 'Newest first'), h('option', 'Oldest first'));
-		const from = h('input', { type: 'datetime-local', step: 1, name: 'from' });
+		const from = h('input', { type: 'text', name: 'from', placeholder: 'YYYY-MM-DD hh:mm:ss' });
 		const total = () => ctx.run('XLEN', key);
 		const show = () => {
-			const begin = from.value ? new Date(from.value).getTime() : null;
+			const begin = parseTime(from.value.trim());
 			const [command, first, last] =
 				order.value === 'Oldest first' ? ['XRANGE', begin ?? '-', '+'] : ['XREVRANGE', begin ?? '+', '-'];
 			return list.show(
@@ -86,7 +87,7 @@ export default {
 					const rows = await forPreview(ctx).run(command, key, after ?? first, last, 'COUNT', pageSize);
 					return [rows, rows.length < pageSize ? null : '(' + rows.at(-1)[0]];
 				},
-				begin === null ? total : undefined,
+				begin === undefined ? total : undefined,
 			);
 		};
 		const groups = h('section');

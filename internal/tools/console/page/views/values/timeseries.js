@@ -4,6 +4,7 @@
 // series of any length.
 
 import { pairs } from '../../api.js';
+import { formatTime, parseTime } from '../../time.js';
 import { count, duration, field, h, plural } from '../../ui.js';
 import { pagedTable, pageSize, promptValues, refreshInterval, writers } from './elements.js';
 import { linePlot } from './line-plot.js';
@@ -19,27 +20,6 @@ const maxPoints = 1000;
 const maxLoad = 0.05;
 
 const span = (milliseconds) => duration(Number(milliseconds) / 1000);
-
-// formatTime formats a timestamp in local time, with milliseconds if it has any. One that is no date stays a number.
-function formatTime(timestamp) {
-	const at = Math.round(Number(timestamp));
-	const local = new Date(at - new Date(at).getTimezoneOffset() * minute);
-	return local.getFullYear() < 9999
-		? local
-				.toISOString()
-				.replace('T', ' ')
-				.replace(/(\.000)?Z/, '')
-		: `${timestamp}`;
-}
-
-// parseTime is the inverse of formatTime. It returns undefined for an empty text.
-function parseTime(text) {
-	const at = /^\d+$/.test(text) ? Number(text) : Date.parse(text.includes(':') ? text : text + ' 00:00');
-	if (text && isNaN(at)) {
-		throw new Error(`${text} is neither a time such as 2025-01-31 14:00 nor a timestamp.`);
-	}
-	return text ? Math.max(at, 0) : undefined;
-}
 
 /** @type {ValueEditor} */
 export default {
