@@ -75,6 +75,9 @@ func (i *Info) format(a netip.AddrPort) string {
 	if i.Kind == Unix {
 		return i.Path + ":0"
 	}
+	if !a.IsValid() {
+		return "?:0" // a pipe within the process has no address
+	}
 	return a.String()
 }
 
