@@ -86,7 +86,7 @@ func killAll(t *testing.T, nodes []*grouptest.Node) {
 	}
 }
 
-// "Creating a cluster", "Adding a shard" and "Removing a shard". The shard that leaves is the first.
+// "Creating a cluster", "Add a shard" and "Remove a shard". The shard that leaves is the first.
 func TestCreateGrowAndShrink(t *testing.T) {
 	t.Parallel()
 	c := grouptest.NewCluster(steadyWithPassword)
@@ -183,11 +183,14 @@ func TestGroupBecomesCluster(t *testing.T) {
 	g.Must(t, "DEL", "avg")
 	g.Must(t, "TS.ADD", "raw", "40", "1")
 	g.AwaitLeader(t).Client(t).Must(t, "RAFT", "SNAPSHOT")
-	mustClusterCLI(t, "", "create", g.Nodes[0].Addr)
 
 	c := grouptest.NewCluster(steady)
 	added := c.NewGroup(t)
 	startAll(t, added)
+	if out, _ := clusterCLI(t, "", "add-node", added.Nodes[0].Addr, g.Nodes[0].Addr); !strings.Contains(out, "create") {
+		t.Errorf("add-node does not name the missing step:\n%s", out)
+	}
+	mustClusterCLI(t, "", "create", g.Nodes[0].Addr)
 	mustClusterCLI(t, "", "add-node", added.Nodes[0].Addr, g.Nodes[0].Addr)
 	mustClusterCLI(t, "", "rebalance", g.Nodes[0].Addr, "--cluster-use-empty-masters")
 	c.Shards = []*grouptest.Group{g, added}

@@ -26,6 +26,7 @@ func TestErrorReports(t *testing.T) {
 		says string
 	}{
 		{"no password", []string{source.address(), locked.address()}, 1, "NOAUTH"},
+		{"where the password goes", []string{source.address(), locked.address()}, 1, "REDIS_MIGRATE_TARGET_PASSWORD"},
 		{"wrong password", []string{source.address(), "redis://:wrong@" + locked.address()}, 1, "WRONGPASS"},
 		{"nobody there", []string{"--patience", "100ms", source.address(), "127.0.0.1:1"}, 1, "connection refused"},
 		{"a replica", []string{source.address(), replica.address()}, 1, "READONLY"},

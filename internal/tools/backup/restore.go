@@ -237,6 +237,9 @@ func (in *invocation) printResult(r *restore.Result, policy migrate.ConflictPoli
 			fate = "replaced"
 		}
 		fmt.Fprintf(in.stdout, "The target had %d of them already; its values %s %s.\n", r.Conflicts, tense, fate)
+		if policy != migrate.ReplaceOnConflict {
+			fmt.Fprintln(in.stdout, "Counters and queues among them lack their old part; see --conflicts and --skip.")
+		}
 	}
 	if r.Expired > 0 {
 		fmt.Fprintf(in.stdout, "%d of them have expired since and will not appear; --shift-ttl keeps those that "+

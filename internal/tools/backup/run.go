@@ -93,7 +93,7 @@ func (in *invocation) onSource(
 	c *cobra.Command, o *archive.Options, run func(context.Context, string) error,
 ) *cobra.Command {
 	in.changes.defineFlags(c.Flags())
-	connection := connectionFlags(c.Flags(), archive.PasswordVariable)
+	connection := connectionFlags(c.Flags(), "REDIS_BACKUP_SOURCE_PASSWORD")
 	c.Args = cmdline.Operands("SOURCE", "REPOSITORY")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		source, err := parseServer(args[0], connection)

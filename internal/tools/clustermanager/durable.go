@@ -174,6 +174,14 @@ func (m *Manager) addShard() error {
 		return failf("[ERR] The replicas of a durable cluster are the nodes of its groups. Use RAFT ADD.")
 	}
 	member := m.nodes[0]
+	info, err := m.do(member, "INFO", "raft")
+	if err != nil {
+		return err
+	}
+	if remote.ParseInfo(info.Str)["raft_cluster_id"] == "" {
+		return failf("[ERR] The group of %s belongs to no cluster. Found one with: redis-cli --cluster create %[1]s",
+			member.Addr())
+	}
 	leader, _, err := m.openOutsider(m.Args[0], false)
 	if err != nil {
 		return err

@@ -44,6 +44,7 @@ func (c *Connection) HasTLS() bool { return c.tls != tlsconf.Client{} }
 func (c *Connection) Apply(s *remote.Server) error {
 	s.User = cmp.Or(c.user, s.User)
 	s.Password = cmp.Or(c.password, os.Getenv(c.passwordVariable), s.Password)
+	s.PasswordVariable = c.passwordVariable
 	return ApplyTLS(c.tls, s)
 }
 

@@ -30,6 +30,7 @@ type Server struct {
 	TLSConfig      *tls.Config // used if TLS is set
 
 	SentinelUser, SentinelPassword string // the login for the Sentinels, if they have their own
+	PasswordVariable               string // the environment variable that Password can come from, for error messages
 }
 
 // Parse parses a server address in one of these forms:
@@ -142,6 +143,16 @@ func (s *Server) DialSentinel(host string) (*Conn, error) {
 	return c, err
 }
 
+// Login logs in on c. If the credentials are missing or wrong, the error says how to give them.
+func (s *Server) Login(c *Conn) error {
+	err := c.Login(s.User, s.Password)
+	if reply, _ := errors.AsType[ReplyError](err); reply.HasCode("NOAUTH", "WRONGPASS") && s.PasswordVariable != "" {
+		return fmt.Errorf("%w (put the user in the address, as in redis://user:@host, and the password there or in %s)",
+			err, s.PasswordVariable)
+	}
+	return err
+}
+
 // Dial connects to host, logs in, and switches to RESP3 if the server supports it. If the server rejects the login, the
 // error wraps a ReplyError.
 func (s *Server) Dial(host string) (*Conn, error) {
@@ -151,7 +162,7 @@ func (s *Server) Dial(host string) (*Conn, error) {
 	}
 	c := NewConn(raw)
 	raw.SetDeadline(time.Now().Add(dialTimeout))
-	err = c.Login(s.User, s.Password)
+	err = s.Login(c)
 	if err == nil {
 		err = c.preferRESP3()
 	}

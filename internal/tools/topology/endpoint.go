@@ -35,7 +35,7 @@ func (s *Endpoint) Dial(host string) (*remote.Conn, error) {
 	c := remote.NewConn(raw)
 	c.Timeout = cmp.Or(s.Timeout, IOTimeout)
 	c.AcceptAnySize()
-	if err := c.Login(s.User, s.Password); err != nil {
+	if err := s.Login(c); err != nil {
 		c.Close()
 		return nil, fmt.Errorf("%s: %w", host, err)
 	}

@@ -47,9 +47,6 @@ import (
 	"vermilion/internal/tools/topology"
 )
 
-// PasswordVariable is the environment variable for the source's password.
-const PasswordVariable = "REDIS_BACKUP_SOURCE_PASSWORD"
-
 // Privileges are the ACL rules that the source's user needs on any server.
 const Privileges = "+psync +replconf +ping +info +client|setname +cluster|slots +cluster|nodes"
 

@@ -270,8 +270,6 @@ func (a *Archiver) withAdvice(err error) error {
 	reply, _ := errors.AsType[remote.ReplyError](err)
 	advice := ""
 	switch {
-	case reply.HasCode("NOAUTH", "WRONGPASS"):
-		advice = "put the user in the address (redis://user:@host), and the password there or in " + PasswordVariable
 	case reply.HasCode("NOPERM"):
 		advice = "the user needs the ACL rules " + Privileges + ", and also " + FurtherPrivileges
 	case errors.Is(err, topology.ErrDurableCluster):

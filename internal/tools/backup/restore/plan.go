@@ -76,7 +76,8 @@ func (s *selection) planPositions() (plans []*repository.Plan, _ error) {
 			return nil, err
 		}
 		if i := slices.IndexFunc(plans, func(other *repository.Plan) bool { return other.Shard == p.Shard }); i >= 0 {
-			return nil, fmt.Errorf("%s and %s are positions of the same shard", plans[i].Position, position)
+			return nil, fmt.Errorf("%s and %s are positions of the same shard; give one position for each shard",
+				plans[i].Position, position)
 		}
 		plans = append(plans, p)
 		position.Offset++
