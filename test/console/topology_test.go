@@ -65,6 +65,12 @@ func TestInterruptedFailover(t *testing.T) {
 	p.sees("becomes the master, and " + master.Addr + " becomes its replica.")
 	halt(t, replica)
 	master.Client(t).Must(t, "SET", "greeting", "hello") // the replica is now behind
+	// The failover must not time out before the master dies, however slow the browser is.
+	p.eval(`{
+		const fetch = window.fetch;
+		window.fetch = (path, request) =>
+			fetch(path, { ...request, body: request.body?.replace('"TIMEOUT","10000"', '"TIMEOUT","3600000"') });
+	}; ''`)
 	p.press("dialog .primary")
 	p.sees("Writes are paused until the replica has caught up.")
 	master.Kill()
