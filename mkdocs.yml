@@ -22,6 +22,9 @@ theme:
     - navigation.tabs
     - navigation.top
 
+extra_javascript:
+  - search.js
+
 markdown_extensions:
   - pymdownx.highlight
   - pymdownx.superfences

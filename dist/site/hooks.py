@@ -4,6 +4,7 @@ Links are written relative to the repository. The Markdown files at its root bec
 lead to the repository, if its address is known. Each broken link is a warning, which fails "mkdocs build --strict".
 """
 
+import json
 import logging
 import os
 import re
@@ -37,11 +38,16 @@ def github_slug(heading, separator):
     return re.sub(r"[^\w\- ]", "", heading.strip().lower()).replace(" ", separator)
 
 
+def title(path):
+    """Return the first heading of a page. MkDocs misses it below the comment of a generated page."""
+    return re.search(r"^# (.+)", path.read_text(encoding="utf-8"), re.MULTILINE)[1]
+
+
 def navigation_entry(path):
     """Return the entry for a page. The README.md of a folder in docs/ stands for the whole folder."""
     if path.name != "README.md" or path.parent == ROOT:
         return site_path(path)
-    return [site_path(page) for page in [path, *sorted(set(path.parent.glob("*.md")) - {path})]]
+    return [{title(page): site_path(page)} for page in [path, *sorted(set(path.parent.glob("*.md")) - {path})]]
 
 
 def navigation():
@@ -116,3 +122,11 @@ def on_env(env, config, files):
         page = files.get_file_from_path(target).page
         if page is None or f'id="{anchor}"' not in page.content:
             log.warning("%s links to %s#%s, but that page has no such heading", source, target, anchor)
+
+
+def on_post_build(config):
+    """Leave the decision records out of the search, where they would outrank the guides."""
+    path = Path(config["site_dir"], "search", "search_index.json")
+    index = json.loads(path.read_text(encoding="utf-8"))
+    index["docs"] = [entry for entry in index["docs"] if not entry["location"].startswith("internals/adr/")]
+    path.write_text(json.dumps(index), encoding="utf-8")
