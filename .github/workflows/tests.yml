@@ -74,7 +74,7 @@ jobs:
       fail-fast: false
       matrix:
         part: [units, suites, race-server, race-units, race-nodes, race-commands, race-suites, failovers, moves, group,
-          soak, compressed, backup, s3, monitoring, systems, packages, kubernetes, fuzz]
+          soak, real-life, compressed, backup, s3, monitoring, systems, packages, kubernetes, fuzz]
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"

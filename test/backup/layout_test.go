@@ -52,20 +52,6 @@ func (r *repository) segmentBefore(p position) string {
 	return names[0]
 }
 
-// sizeOf returns the size of the files in a directory tree.
-func sizeOf(dir string) (size int64) {
-	fs.WalkDir(os.DirFS(dir), ".", func(_ string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return nil
-		}
-		if info, err := entry.Info(); err == nil {
-			size += info.Size()
-		}
-		return nil
-	})
-	return size
-}
-
 func decode(t *testing.T, text []byte, v any) {
 	t.Helper()
 	if err := json.Unmarshal(text, v); err != nil {

@@ -90,7 +90,7 @@ func TestSpoolLimit(t *testing.T) {
 	}
 	oracle.Eventually(t, "a full spool", func() bool { return spoolFull.MatchString(p.log()) })
 	// The segment that reaches the limit is finished.
-	if size := sizeOf(p.spool); size > values*valueSize/2 {
+	if size := oracle.DirSize(p.spool); size > values*valueSize/2 {
 		t.Errorf("the spool has %d bytes, with a limit of %d", size, limit)
 	}
 	r.setBroken(false)

@@ -11,7 +11,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -312,33 +311,6 @@ func (l *Log) String() string {
 func (l *Log) Tail() string {
 	lines := strings.SplitAfter(l.String(), "\n")
 	return strings.Join(lines[max(0, len(lines)-logTailLines):], "")
-}
-
-// RSS returns the resident set size of the process in bytes. It requires Linux's /proc.
-func (s *Server) RSS() (int64, error) { return s.statusBytes("VmRSS:") }
-
-// PeakRSS is like RSS, but returns the highest value since the process started.
-func (s *Server) PeakRSS() (int64, error) { return s.statusBytes("VmHWM:") }
-
-// statusBytes returns a size from /proc/PID/status. label is the start of its line.
-func (s *Server) statusBytes(label string) (int64, error) {
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", s.PID()))
-	if err != nil {
-		return 0, err
-	}
-	for line := range bytes.Lines(text) {
-		if rest, ok := bytes.CutPrefix(line, []byte(label)); ok {
-			kib, err := strconv.ParseInt(string(bytes.Fields(rest)[0]), 10, 64)
-			return kib << 10, err
-		}
-	}
-	return 0, fmt.Errorf("process %d has no line %q in its status", s.PID(), label)
-}
-
-// OpenFiles returns the number of the process's open file descriptors. It requires Linux's /proc.
-func (s *Server) OpenFiles() (int, error) {
-	list, err := os.ReadDir(fmt.Sprintf("/proc/%d/fd", s.PID()))
-	return len(list), err
 }
 
 // RunToEnd runs bin with exactly the given arguments and waits for it to exit. It is meant for tests in which startup

@@ -17,7 +17,7 @@ import (
 )
 
 // A part is a section of the full test run that can be run on its own. Split any part that takes more than 20 minutes
-// on two cores.
+// on two cores, unless its length is its purpose.
 type part struct {
 	name    string
 	summary string
@@ -38,6 +38,7 @@ var parts = []part{
 	{"compressed", "the black-box suites of commands, with every eligible value compressed", commandsCompressed},
 	{"backup", "restores to 200 random positions for each kind of source, after failovers and faults", backups},
 	{"soak", "minutes of load on a master and its replica, then a check for leaks", soak},
+	{"real-life", "an hour of jobs, caching and search on a durable cluster with a backup, through faults", realLife},
 	{"s3", "backups to a real S3 server, which is built first", s3},
 	{"monitoring", "the alert rules and the dashboard's queries in a real Prometheus", monitoring},
 	{"systems", "builds for other systems and processors; vet of all builds", otherSystems},
@@ -262,6 +263,21 @@ func soak(p *project, c campaigns) []phase {
 	return []phase{
 		{name: "build", run: s.build},
 		{name: "soak", needs: built, run: r.run},
+	}
+}
+
+func realLife(p *project, c campaigns) []phase {
+	const fullMinutes = 60
+	minutes := max(5, int(fullMinutes*c.scale))
+	s := p.server("plain", plainBuild)
+	r := testRun{
+		server: s, env: c.settings(), packages: []string{"./" + realLifeSuite}, verbose: true,
+		// The timeout is not among the flags, because a replay needs it too.
+		args: []string{fmt.Sprintf("-timeout=%dm", minutes+20), fmt.Sprintf("-lasts=%dm", minutes)},
+	}
+	return []phase{
+		{name: "build", run: s.build},
+		{name: "real life", needs: built, run: r.run},
 	}
 }
 

@@ -32,6 +32,7 @@ type testRun struct {
 	packages []string
 	args     []string // flags passed to the test binaries
 	cached   bool     // whether the go command may reuse the results of an earlier run
+	verbose  bool     // whether to print the output of passed tests too
 }
 
 // A testResult is the outcome of a top-level test, or of a skipped subtest.
@@ -261,6 +262,9 @@ func (l *eventLog) endTest(id testID, e event) {
 	switch e.Action {
 	case "pass":
 		l.passed++
+		if l.run.verbose {
+			l.job.console.printf("%s", strings.Join(l.output[id], ""))
+		}
 	case "skip":
 		result.skipped = skipReason(l.output[id])
 		if result.wasNotCompared() {

@@ -64,6 +64,8 @@ const (
 	packagingSuite = "test/scenarios/packages"
 	// kubernetesSuite needs a Kubernetes cluster, which requires root. It is part of the full run only.
 	kubernetesSuite = "test/kubernetes"
+	// realLifeSuite takes an hour. It is part of the full run only.
+	realLifeSuite = "test/reallife"
 
 	smokeSuite   = "test/smoke"
 	soakSuite    = "test/soak"
@@ -89,7 +91,8 @@ func (p *project) unitPackages() packageSet {
 }
 
 func (p *project) blackBoxSuites() packageSet {
-	return p.testedPackages().within("test").except(harnessPackages...).except(packagingSuite, kubernetesSuite)
+	suites := p.testedPackages().within("test").except(harnessPackages...)
+	return suites.except(packagingSuite, kubernetesSuite, realLifeSuite)
 }
 
 // campaigns holds the settings for the randomized tests: their size and their first seed. See package campaign.
