@@ -90,7 +90,7 @@ func writeBackup(t *testing.T, r release, dir string) { record(t, r, dir) }
 func checkBackup(t *testing.T, r release, dir string) { restore(t, r, dir) }
 
 func writeEncryptedBackup(t *testing.T, r release, dir string) {
-	identity, err := age.GenerateX25519Identity()
+	identity, err := age.GenerateX25519Identity() //nolint:staticcheck // users have such keys
 	must(t, err)
 	must(t, os.WriteFile(filepath.Join(dir, identityFile), []byte(identity.String()+"\n"), 0o600))
 	record(t, r, dir, "--recipient", identity.Recipient().String())

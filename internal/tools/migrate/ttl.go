@@ -155,7 +155,7 @@ const shiftTTLScript = `for _, key in ipairs(KEYS) do
 end`
 
 // shiftElementsScript is like shiftTTLScript for some elements of one hash or set, but with Unix times. It takes a
-// cursor in ARGV[5], and returns the next one. ARGV[6] says whether set members can expire.
+// cursor in ARGV[5], and returns the next one. ARGV[6] is true if set members can expire.
 const shiftElementsScript = `local key = KEYS[1]
 local kind = ({hash = {'H', 'FIELDS', 2}, set = ARGV[6] == 'true' and {'S', 'MEMBERS', 1}})[redis.call('TYPE', key).ok]
 if not kind then
