@@ -76,8 +76,8 @@ XCFGSET future IDMP-MAXSIZE N
 XIDMPRECORD future WHO N 9000000000000-N
 XINFO STREAM future`), "\n")
 
-// deliveringCommands set the delivery time of pending entries.
-var deliveringCommands = []string{"XREADGROUP", "XCLAIM", "XAUTOCLAIM"}
+// isDeliveringCommand reports whether a word names a command that sets the delivery time of entries.
+func isDeliveringCommand(word string) bool { return word == "XREADGROUP" || word == "XCLAIM" || word == "XAUTOCLAIM" }
 
 // streamWord expands a placeholder in streamCommands.
 func streamWord(rng *rand.Rand, word string) string {
@@ -135,7 +135,7 @@ func playStreams(t *testing.T, server string, choices []string) {
 			}
 			script = append(script, strings.Join(words, " "))
 			// XREADGROUP CLAIM sorts by delivery time, so two deliveries must never share a millisecond.
-			if server == oracletest.Redis88 && slices.Contains(deliveringCommands, words[0]) {
+			if server == oracletest.Redis88 && slices.ContainsFunc(words, isDeliveringCommand) {
 				script = append(script, "DEBUG SLEEP 0.002")
 			}
 		}
