@@ -874,6 +874,23 @@ func TestDiffDumpVersion(t *testing.T) {
 	}
 }
 
+// XREADGROUP CLAIM takes entries with the same delivery time in the order of their IDs.
+func TestDiffClaimOrder(t *testing.T) {
+	for i, bin := range []oracle.Binary{oracle.Ours(t), oracle.Newer(t, oracletest.Redis88)} {
+		c := oracle.Start(t, bin, oracle.Options{}).Client(t)
+		var reply string
+		for _, line := range []string{
+			"XADD s 1 f first", "XADD s 2 f second", "XGROUP CREATE s g $", "XCLAIM s g c 0 2 1 TIME 1000 FORCE",
+			"XREADGROUP GROUP g c COUNT 1 CLAIM 0 STREAMS s >",
+		} {
+			reply = c.Must(t, strings.Fields(line)...).String()
+		}
+		if want := [sides]string{ours: "first", real: "second"}[i]; !strings.Contains(reply, want) {
+			t.Errorf("%s claims %s, want the %s entry", bin.Name, reply, want)
+		}
+	}
+}
+
 // For a database with many keys, INFO keysizes extrapolates from a sample.
 func TestDiffKeysizes(t *testing.T) {
 	const keys = 50_000

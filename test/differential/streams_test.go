@@ -133,10 +133,10 @@ func playStreams(t *testing.T, server string, choices []string) {
 				}
 				words[i] = streamWord(rng, word)
 			}
-			script = append(script, strings.Join(words, " "))
-			// XREADGROUP CLAIM sorts by delivery time, so two deliveries must never share a millisecond.
 			if server == oracletest.Redis88 && slices.ContainsFunc(words, isDeliveringCommand) {
-				script = append(script, "DEBUG SLEEP 0.002")
+				script = append(script, withoutTies(words)...)
+			} else {
+				script = append(script, strings.Join(words, " "))
 			}
 		}
 		parsed, err := ParseScript(strings.Join(script, "\n"))
@@ -162,4 +162,26 @@ func playStreams(t *testing.T, server string, choices []string) {
 		}
 		Report(t, []Difference{d}, replayCommand(t, seed))
 	}
+}
+
+// withoutTies returns the lines for a delivering command, such that entries that share a delivery time were delivered
+// in the order of their IDs. Only then do both servers claim them in the same order; see TestDiffClaimOrder.
+func withoutTies(words []string) []string {
+	const pause = "DEBUG SLEEP 0.002"
+	if words[0] == "XCLAIM" {
+		slices.SortFunc(words[5:7], func(a, b string) int { return slices.Compare(idParts(a), idParts(b)) })
+	}
+	lines := []string{strings.Join(words, " "), pause}
+	if slices.Contains(words, "CLAIM") {
+		key, group, consumer := words[len(words)-2], words[3], words[4]
+		lines = append(lines, fmt.Sprintf("XAUTOCLAIM %s %s %s 0 - JUSTID", key, group, consumer), pause)
+	}
+	return lines
+}
+
+// idParts returns the time and the sequence number of a stream ID.
+func idParts(id string) []uint64 {
+	parts := make([]uint64, 2)
+	_, _ = fmt.Sscanf(id, "%d-%d", &parts[0], &parts[1]) // a missing part is 0
+	return parts
 }
