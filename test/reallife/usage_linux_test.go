@@ -32,8 +32,9 @@ var (
 	residentMemory = resource{name: "resident KiB", unit: 1 << 10, percent: 10, extra: 4 << 10}
 	usedMemory     = resource{name: "used_memory KiB", unit: 1 << 10, extra: 2 << 10}
 	// The Raft log is deleted in segments of 16 MiB.
-	nodeDisk   = resource{name: "disk KiB", unit: 1 << 10, extra: 16 << 10}
-	backupDisk = resource{name: "disk KiB", unit: 1 << 10, percent: 25}
+	nodeDisk = resource{name: "disk KiB", unit: 1 << 10, extra: 16 << 10}
+	// A merged segment, which has up to a minute of writes even in a short run, is pruned as a whole.
+	backupDisk = resource{name: "disk KiB", unit: 1 << 10, percent: 25, extra: 1 << 10}
 	// The windows are five periods apart, so these notice a leak of one for each failover.
 	goroutines = resource{name: "goroutines", unit: 1, extra: 4}
 	openFiles  = resource{name: "file descriptors", unit: 1, extra: 4}
@@ -61,35 +62,43 @@ func watchUsage(t *testing.T, c *grouptest.Cluster, b *backup) gauges {
 	add := func(owner string, r resource, read func() int64) {
 		all = append(all, &gauge{resource: r, owner: owner, read: read})
 	}
-	addProcess := func(owner string, pid int) {
-		add(owner, residentMemory, func() int64 {
-			size, err := oracle.RSS(pid)
-			check(t, err)
-			return size
-		})
-		add(owner, openFiles, func() int64 {
-			count, err := oracle.OpenFiles(pid)
-			check(t, err)
-			return int64(count)
-		})
-	}
 	for _, g := range c.Shards {
 		for i, n := range longLived(g) {
 			owner := g.Name() + []string{" leader", " follower"}[i]
-			addProcess(owner, n.Process.PID())
-			add(owner, goroutines, func() int64 { return countGoroutines(t, n.Process) })
+			process := n.Process
+			add(owner, openFiles, func() int64 { return countFiles(t, process.PID()) })
+			add(owner, goroutines, func() int64 { return countGoroutines(t, process) })
 			add(owner, nodeDisk, func() int64 { return oracle.DirSize(n.Dir) })
 			add(owner, usedMemory, func() int64 {
-				client := n.Client(t)
+				client := process.Client(t)
 				defer client.Close()
 				return client.InfoInt(t, "used_memory")
 			})
+			add(owner, residentMemory, func() int64 {
+				client := process.Client(t)
+				defer client.Close()
+				client.AwaitAccepted(t, "LOADING", "MEMORY", "PURGE") // garbage would add up to 30 MiB of noise
+				return residentBytes(t, process.PID())
+			})
 		}
 	}
-	addProcess("backup", b.pid)
+	add("backup", openFiles, func() int64 { return countFiles(t, b.pid) })
+	add("backup", residentMemory, func() int64 { return residentBytes(t, b.pid) })
 	add("backup", backupDisk, func() int64 { return oracle.DirSize(b.repository) + oracle.DirSize(b.spool) })
 	slices.SortStableFunc(all, func(a, b *gauge) int { return strings.Compare(a.name, b.name) })
 	return all
+}
+
+func residentBytes(t *testing.T, pid int) int64 {
+	size, err := oracle.RSS(pid)
+	check(t, err)
+	return size
+}
+
+func countFiles(t *testing.T, pid int) int64 {
+	count, err := oracle.OpenFiles(pid)
+	check(t, err)
+	return int64(count)
 }
 
 // countGoroutines counts the stacks that a server logs on SIGALRM.
