@@ -77,7 +77,9 @@ XIDMPRECORD future WHO N 9000000000000-N
 XINFO STREAM future`), "\n")
 
 // isDeliveringCommand reports whether a word names a command that sets the delivery time of entries.
-func isDeliveringCommand(word string) bool { return word == "XREADGROUP" || word == "XCLAIM" || word == "XAUTOCLAIM" }
+func isDeliveringCommand(word string) bool {
+	return word == "XREADGROUP" || word == "XCLAIM" || word == "XAUTOCLAIM"
+}
 
 // streamWord expands a placeholder in streamCommands.
 func streamWord(rng *rand.Rand, word string) string {
