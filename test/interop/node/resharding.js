@@ -37,7 +37,8 @@ const libraries = {
     const [client, waiter] = [await connect(), await connect()];
     await client.subscribe(library, (message) => inbox.emit('message', message));
     return {
-      pipeline: (key) => client.multi().incr(key).incr(key).execAsPipeline(),
+      // The library pipelines the commands of one tick. Its execAsPipeline follows no redirection, with any server.
+      pipeline: (key) => Promise.all([client.incr(key), client.incr(key)]),
       transaction: (key) => client.multi().incr(key).incr(key).exec(),
       runScript: (key) => client.eval(script, { keys: [key] }),
       pop: async (key) => (await waiter.blPop(key, 0)).element,
