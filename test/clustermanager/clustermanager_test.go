@@ -130,6 +130,9 @@ func TestClusterManager(t *testing.T) {
 	}
 	// Use no replicas, because Redis assigns them randomly when all nodes are on one host.
 	c.compare("Can I set the above configuration?", create...)
+	if out, status := c.call(c.ours, "", append([]string{"--cluster"}, create...)...); status != 1 {
+		t.Errorf("create without an answer exits with status %d:\n%s", status, out)
+	}
 	c.manage(append(create, "--cluster-replicas", "1")...)
 	c.compare("[OK] All 16384 slots covered.", "check", first)
 

@@ -190,6 +190,9 @@ func TestGroupBecomesCluster(t *testing.T) {
 	if out, _ := clusterCLI(t, "", "add-node", added.Nodes[0].Addr, g.Nodes[0].Addr); !strings.Contains(out, "create") {
 		t.Errorf("add-node does not name the missing step:\n%s", out)
 	}
+	if out, ok := clusterCLI(t, "", "check", g.Nodes[0].Addr); ok || !strings.Contains(out, "create") {
+		t.Errorf("check does not name the missing step:\n%s", out)
+	}
 	mustClusterCLI(t, "", "create", g.Nodes[0].Addr)
 	mustClusterCLI(t, "", "add-node", added.Nodes[0].Addr, g.Nodes[0].Addr)
 	mustClusterCLI(t, "", "rebalance", g.Nodes[0].Addr, "--cluster-use-empty-masters")

@@ -258,7 +258,9 @@ func (m *Manager) cover(uncovered plan.Slots) error {
 			if err := m.review(steps); err != nil {
 				return err
 			}
-		} else if !m.confirm(kind.question) {
+		} else if accepted, err := m.confirm(kind.question); err != nil {
+			return err
+		} else if !accepted {
 			continue
 		}
 		for _, s := range steps {

@@ -39,8 +39,8 @@ func (m *Manager) create() error {
 	m.logf(plan.Info, ">>> Performing hash slots allocation on %d nodes...\n", len(m.nodes))
 	placed := plan.Place(m.nodes, replicas)
 	m.showPlacement(placed)
-	if !m.Yes && !m.confirm("Can I set the above configuration?") {
-		return nil
+	if accepted, err := m.confirmLayout(); !accepted {
+		return err
 	}
 	if err := m.configure(placed.Masters); err != nil {
 		return err

@@ -86,8 +86,8 @@ func (m *Manager) createDurable() error {
 	for i, n := range leaders {
 		fmt.Fprintf(m.Out, "Master[%d] -> Slots %d - %d (%s)\n", i, firstSlot(i), firstSlot(i+1)-1, n.Addr())
 	}
-	if !m.Yes && !m.confirm("Can I set the above configuration?") {
-		return nil
+	if accepted, err := m.confirmLayout(); !accepted {
+		return err
 	}
 	if _, err := m.do(leaders[0], "CLUSTER", "ADDSLOTSRANGE", "0", strconv.Itoa(crc.Slots-1)); err != nil {
 		return err
@@ -139,9 +139,9 @@ func (m *Manager) openFounders() (leaders []*plan.Node, err error) {
 	return leaders, nil
 }
 
-// shardOf returns the node of m.nodes that stands for the shard of a leader.
-func (m *Manager) shardOf(leader *plan.Node) *plan.Node {
-	n := cmp.Or(plan.ByID(m.nodes, leader.ID), leader)
+// shardOf returns the node of m.nodes that stands for the shard of a member.
+func (m *Manager) shardOf(member *plan.Node) *plan.Node {
+	n := cmp.Or(plan.ByID(m.nodes, member.ID), member)
 	return cmp.Or(plan.ByID(m.nodes, n.Master), n)
 }
 
@@ -168,19 +168,28 @@ func (m *Manager) settled() bool {
 	return joined || err != nil
 }
 
+// checkFounded returns an error if the group of a node belongs to no cluster. It asks the leader, because a follower
+// may not have applied the founding yet.
+func (m *Manager) checkFounded(n *plan.Node) error {
+	info, err := m.do(m.shardOf(n), "INFO", "raft")
+	if err != nil {
+		return err
+	}
+	if remote.ParseInfo(info.Str)["raft_cluster_id"] == "" {
+		return failf("[ERR] The group of %s belongs to no cluster. Start one with --cluster create %[1]s, or join "+
+			"one with --cluster add-node.", n.Addr())
+	}
+	return nil
+}
+
 // addShard is add-node for a durable cluster, which has been loaded.
 func (m *Manager) addShard() error {
 	if m.AsReplica {
 		return failf("[ERR] The replicas of a durable cluster are the nodes of its groups. Use RAFT ADD.")
 	}
 	member := m.nodes[0]
-	info, err := m.do(member, "INFO", "raft")
-	if err != nil {
+	if err := m.checkFounded(member); err != nil {
 		return err
-	}
-	if remote.ParseInfo(info.Str)["raft_cluster_id"] == "" {
-		return failf("[ERR] The group of %s belongs to no cluster. Found one with: redis-cli --cluster create %[1]s",
-			member.Addr())
 	}
 	leader, _, err := m.openOutsider(m.Args[0], false)
 	if err != nil {
@@ -227,6 +236,9 @@ func (m *Manager) checkGroups() error {
 		if status := remote.ParseMap(reply); status["problem"].Str != "" {
 			m.reportProblem("[ERR] Shard %s (%s): %s\n", status["group"].Str, n.Addr(), status["problem"].Str)
 		}
+	}
+	if err := m.checkFounded(m.nodes[0]); err != nil {
+		return err
 	}
 	if m.problems != before {
 		return errReported

@@ -191,10 +191,19 @@ func (m *Manager) prompt(question string) (string, error) {
 	return strings.TrimRight(line, "\r\n"), nil
 }
 
-// confirm prompts the user and reports whether the answer is "yes".
-func (m *Manager) confirm(question string) bool {
+// confirm prompts the user and reports whether the answer is "yes". The end of the input is an error, so that a
+// script does not take a run that has done nothing for a success.
+func (m *Manager) confirm(question string) (bool, error) {
 	answer, err := m.prompt(question + " (type 'yes' to accept): ")
-	return err == nil && answer == "yes"
+	return answer == "yes", err
+}
+
+// confirmLayout reports whether the user accepts the printed layout of a new cluster.
+func (m *Manager) confirmLayout() (bool, error) {
+	if m.Yes {
+		return true, nil
+	}
+	return m.confirm("Can I set the above configuration?")
 }
 
 // parseAddress parses either one "host:port" argument or separate host and port arguments.
