@@ -128,6 +128,19 @@ func TestClaimPrecedesFirstBase(t *testing.T) {
 	}
 }
 
+// list names the first base of an added shard, and does not suggest a partial restore just because one log ends first.
+func TestListOfGrownCluster(t *testing.T) {
+	t.Parallel()
+	s := newGrowthScript(t)
+	s.baseAfterClaim(earlyKey, lateKey)
+	s.logUntilClaim("b", 59, "PING", 0, 1)
+	out := s.must("list")
+	want := regexp.MustCompile(`whole cluster ends at .*, 1s before .*\nShard \S+ is recorded from .*\n\d+ objects`)
+	if !want.Match(out) || strings.Contains(string(out), "--allow-partial") {
+		t.Errorf("list prints:\n%s", out)
+	}
+}
+
 // After a gap, the old owner's state is not the last recorded one. The restore is refused, and list says so.
 func TestClaimInGap(t *testing.T) {
 	t.Parallel()

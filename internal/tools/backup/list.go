@@ -3,6 +3,7 @@ package backup
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"text/tabwriter"
 	"time"
@@ -36,6 +37,8 @@ type listedRefusal struct {
 	listedPeriod
 	Needs string `json:"needs"` // the option without which a restore is refused
 }
+
+const allowPartial = "--allow-partial"
 
 type listing struct {
 	Ranges    []listedRange   `json:"ranges"`
@@ -94,7 +97,7 @@ func (in *invocation) list(ctx context.Context, repo *repository.Repository) err
 func (l *listing) addRefusals(ctx context.Context, c *repository.Catalog) error {
 	refusals, err := restore.Refusals(ctx, c)
 	for _, r := range refusals {
-		listed := listedRefusal{listedPeriod{From: r.From, To: r.To}, "--allow-partial"}
+		listed := listedRefusal{listedPeriod{From: r.From, To: r.To}, allowPartial}
 		if r.IsAmbiguous {
 			listed.Needs = "--timeline"
 		}
@@ -125,8 +128,11 @@ func (in *invocation) printListing(l listing) error {
 			showTimeUp(g.To)))
 	}
 	for _, r := range l.Refused {
-		notes = append(notes, fmt.Sprintf("From %s to %s, a restore needs %s.", showTime(r.From), showTimeUp(r.To),
-			r.Needs))
+		notes = append(notes, l.describeRefusal(r))
+	}
+	for _, r := range l.addedShards() {
+		notes = append(notes, fmt.Sprintf("Shard %s is recorded from %s on: a restore to an earlier time lacks any "+
+			"writes that it had accepted.", r.Shard, showTimeUp(r.From)))
 	}
 	if l.Undecided != nil {
 		notes = append(notes, `The latest state needs --timeline, until "redis-backup retire" decides between `+
@@ -137,6 +143,36 @@ func (in *invocation) printListing(l listing) error {
 	}
 	fmt.Fprintf(table, "%d objects, %s\n", l.Objects, showSize(l.Bytes))
 	return table.Flush()
+}
+
+// describeRefusal returns the note for a refused period. The logs of a cluster's shards never begin or end at the same
+// instant, so missing slots at either end of the backup are described as its bounds.
+func (l *listing) describeRefusal(r listedRefusal) string {
+	isFirst := !l.Ranges[0].From.Before(r.From)
+	isLast := !slices.ContainsFunc(l.Ranges, func(other listedRange) bool { return other.To.After(r.To) })
+	switch {
+	case r.Needs != allowPartial || isFirst == isLast:
+		return fmt.Sprintf("From %s to %s, a restore needs %s.", showTime(r.From), showTimeUp(r.To), r.Needs)
+	case isFirst:
+		return fmt.Sprintf("The backup of the whole cluster begins at %s.", showTimeUp(r.To))
+	}
+	return fmt.Sprintf("The backup of the whole cluster ends at %s, %v before that of its newest shard.",
+		showTime(r.From), r.To.Sub(r.From).Round(time.Millisecond))
+}
+
+// addedShards returns the first range of each shard whose backup begins when the cluster can already be restored.
+func (l *listing) addedShards() (added []listedRange) {
+	seen := map[string]bool{repository.Single: true}
+	for _, r := range l.Ranges {
+		followsRefusal := slices.ContainsFunc(l.Refused, func(refusal listedRefusal) bool {
+			return refusal.From.Before(r.From) && !refusal.To.Before(r.From)
+		})
+		if !seen[r.Shard] && r.From.After(l.Ranges[0].From) && !followsRefusal {
+			added = append(added, r)
+		}
+		seen[r.Shard] = true
+	}
+	return added
 }
 
 func showSize(bytes int64) string {
