@@ -59,7 +59,7 @@ type Param struct {
 	Flags   Flags
 	Default string // as CONFIG GET shows it; set only in the results of Params and Lookup
 
-	ValkeyDefault string // Valkey's default, if it differs
+	ValkeyDefault string // Valkey's default as CONFIG GET shows it, if it differs
 
 	val value
 }

@@ -34,7 +34,7 @@ func (c *Config) replicationParams() []*Param {
 		integer("repl-timeout", 0, &c.ReplTimeout, 1, math.MaxInt32, 60),
 		integer("repl-ping-replica-period", 0, &c.ReplPingReplicaPeriod, 1, math.MaxInt32, 10).
 			alias("repl-ping-slave-period"),
-		memory("repl-backlog-size", 0, &c.ReplBacklogSize, 1, math.MaxInt64, 1024*1024).valkeyDefault("10mb"),
+		memory("repl-backlog-size", 0, &c.ReplBacklogSize, 1, math.MaxInt64, 1024*1024).valkeyDefault("10485760"),
 		integer("repl-backlog-ttl", 0, &c.ReplBacklogTtl, 0, math.MaxInt64, 3600),
 		yesNo("repl-rollback-protection", Extra, &c.ReplRollbackProtection, true),
 		integer("repl-rollback-timeout", Extra, &c.ReplRollbackTimeout, 1, math.MaxInt32, 60),

@@ -123,6 +123,12 @@ func TestConfigListsOwnParameters(t *testing.T) {
 					t.Errorf("%s is not listed", param.Name)
 				}
 			}
+			modified := strings.Fields(p.eval(`[...document.querySelectorAll('tr:has(.changed) td:first-child > code')]
+				.map((el) => el.textContent).join(' ')`))
+			dependsOnMode := func(name string) bool { return config.Lookup(name).ValkeyDefault != "" }
+			if !slices.Contains(modified, "value-compression") || slices.ContainsFunc(modified, dependsOnMode) {
+				t.Errorf("the modified parameters are %s", modified)
+			}
 		})
 	}
 }

@@ -20,6 +20,8 @@ type parameter struct {
 	Fixed   bool     `json:"fixed"`  // can be set only at startup
 	Secret  bool     `json:"secret"` // sensitive, such as a password
 	Minor   bool     `json:"minor"`  // has no effect in Vermilion, or is hidden from the patterns of CONFIG GET
+
+	ValkeyDefault string `json:"valkeyDefault,omitempty"` // the default in Valkey mode, if it differs
 }
 
 var (
@@ -45,8 +47,8 @@ var parameters = sync.OnceValue(func() (list []parameter) {
 			continue // a row of another table in the document
 		}
 		param := parameter{Names: []string{p.Name}, Default: p.Default, Values: row[2], Group: group,
-			Meaning: link.ReplaceAllString(row[3], "$1"),
-			Fixed:   p.Flags.Has(config.Immutable), Secret: p.Flags.Has(config.Sensitive)}
+			Meaning: link.ReplaceAllString(row[3], "$1"), ValkeyDefault: p.ValkeyDefault,
+			Fixed: p.Flags.Has(config.Immutable), Secret: p.Flags.Has(config.Sensitive)}
 		param.Minor = p.Flags.Has(config.Hidden) || strings.Contains(param.Meaning, "No effect")
 		for _, name := range []string{p.Alias, p.Valkey} {
 			if name != "" {

@@ -147,14 +147,16 @@ export default {
 		async function describe() {
 			const all = await parameters();
 			// Only Vermilion has this parameter. INFO would need another permission.
-			if (pairs(await ctx.run('CONFIG', 'GET', 'compatibility')).length === 0) {
+			const [, mode] = pairs(await ctx.run('CONFIG', 'GET', 'compatibility'))[0] ?? [];
+			if (mode === undefined) {
 				const withoutNote = (meaning) => meaning.split(/(?:^|\. )No effect/)[0];
 				return all.map((about) => ({ ...about, minor: false, meaning: withoutNote(about.meaning) }));
 			}
 			// In Vermilion, * matches only the parameters that Redis or Valkey has.
 			patterns = ['*', ...all.map((about) => about.names[0])];
 			minorLabel.hidden = false;
-			return all;
+			if (String(mode) !== 'valkey') return all;
+			return all.map((about) => ({ ...about, default: about.valkeyDefault ?? about.default }));
 		}
 
 		async function load() {
