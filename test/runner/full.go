@@ -336,7 +336,7 @@ func vetOtherBuilds(j *job) error {
 	return j.exec(invariants, race)
 }
 
-// tests the release builds and the installation of the OS packages.
+// packages tests the release builds and the installation of the OS packages.
 func packages(*project, campaigns) []phase {
 	installation := testRun{packages: []string{"./" + packagingSuite}}
 	dist := testRun{dir: "dist", packages: []string{"./..."}}

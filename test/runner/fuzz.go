@@ -54,7 +54,7 @@ func (p *project) fuzzTargets() ([]fuzzTarget, error) {
 	return targets, nil
 }
 
-// returns the phases that fuzz every target in the project.
+// fuzzing returns the phases that fuzz every target in the project.
 func fuzzing(p *project, c campaigns) []phase {
 	timePerTarget := max(time.Second, time.Duration(float64(fullFuzzTime)*c.scale))
 	run := func(j *job) error {

@@ -58,7 +58,7 @@ func (r testRun) run(j *job) error {
 	events := &eventLog{
 		job: j, run: r, output: map[testID][]string{}, ended: map[testID]bool{}, failed: map[string]bool{},
 	}
-	cmd := j.process(r.command(raceReports))
+	cmd := j.process(r.command(raceReports, j.packageTimeout()))
 	cmd.Stdout = events
 	cmd.Stderr = events
 	err = j.wait(cmd)
@@ -107,12 +107,21 @@ func (r testRun) runCached(j *job) error {
 	return err
 }
 
+// packageTimeout returns the time after which the tests of a package are considered hung. It grows if the randomized
+// tests are scaled above 1.
+func (p phase) packageTimeout() time.Duration {
+	timeout := 20 * time.Minute
+	if p.background { // it may get almost no CPU time until the other phases have ended
+		timeout = time.Hour
+	}
+	scale, _ := campaign.ParseScale(os.Getenv(campaign.ScaleVariable)) // 0 if the variable is not set
+	return time.Duration(float64(timeout) * max(1, scale))
+}
+
 // command returns the "go test" command line for the run. Servers write their race reports to the directory
 // raceReports.
-func (r testRun) command(raceReports string) command {
-	// The timeout applies per package, and grows if the randomized tests are scaled above 1.
-	scale, _ := campaign.ParseScale(os.Getenv(campaign.ScaleVariable)) // 0 if the variable is not set
-	flags := []string{"-json", fmt.Sprintf("-timeout=%.0fm", 20*max(1, scale))}
+func (r testRun) command(raceReports string, timeout time.Duration) command {
+	flags := []string{"-json", "-timeout=" + timeout.String()}
 	if !r.cached {
 		flags = append(flags, "-count=1")
 	}
