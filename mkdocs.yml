@@ -12,6 +12,7 @@ hooks:
 
 theme:
   name: material
+  custom_dir: dist/site/theme
   font: false # the site loads no fonts from other servers
   icon:
     logo: material/database
