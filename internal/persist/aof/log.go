@@ -68,6 +68,7 @@ type Log struct {
 	spare          []byte // empty buffer that replaces buf at the next write
 	largestWrite   int    // bytes of the largest write since the last Tick
 	inflight       int    // bytes being written
+	torn           bool   // the file may end with the start of buf, from a short write that was not undone
 	appended       int64  // position of the end of buf
 	written        int64  // position of the end of the file
 	synced         int64  // position up to which the file has been fsynced

@@ -331,6 +331,25 @@ func TestShortWriteCannotBeUndone(t *testing.T) {
 	d.wantFile("a.1.incr.aof", "one")
 }
 
+// A file system can report an error although it has shortened the file.
+func TestFailedTruncationTakesEffect(t *testing.T) {
+	d := newTestLog(t, everysec, nil)
+	d.fs.SetHook(func(op faulty.Op, name string) error {
+		if op != faulty.Truncate {
+			return nil
+		}
+		d.fs.SetHook(nil)
+		return errors.Join(syscall.EIO, d.fs.Truncate(name, 0))
+	})
+	d.fs.SetCapacity(int64(len("file a.1.base.aof seq 1 type b\nfile a.1.incr.aof seq 1 type i startoffset 0\n") + 2))
+	d.write("one")
+	d.wantFile("a.1.incr.aof", "")
+	d.fs.SetCapacity(-1)
+	d.tick(1)
+	d.log.Settle()
+	d.wantFile("a.1.incr.aof", "one")
+}
+
 func TestFailedSyncUnderEverysec(t *testing.T) {
 	d := newTestLog(t, everysec, nil)
 	d.fs.SetHook(func(op faulty.Op, name string) error {

@@ -141,30 +141,52 @@ func (l *Log) write(n int) {
 	data := l.buf[:n]
 	l.buf, l.spare = append(l.spare[:0], l.buf[n:]...), nil
 	l.inflight = n
-	file := l.file
+	file, size, torn := l.file, l.size, l.torn
 	l.mu.Unlock()
-	nWritten, err := file.Write(data)
-	var truncErr error
+	var nWritten int
+	var err, truncErr error
+	if torn {
+		nWritten, err = resumeWrite(file, size, data)
+	} else {
+		nWritten, err = file.Write(data)
+	}
 	if err != nil && nWritten > 0 {
 		truncErr = undoShortWrite(file, int64(nWritten))
 	}
 	l.mu.Lock()
 	l.inflight, l.postponedSince = 0, 0
 	if err != nil {
-		nWritten = l.writeFailed(err, nWritten, n, truncErr)
+		l.writeFailed(err, nWritten, n, truncErr)
 		l.awaited = 0 // stop holding back the replies that wait for this write; later commands report the error
-		l.buf = slices.Concat(data[nWritten:], l.buf)
-	} else if l.writeErr != nil {
+		l.buf = slices.Concat(data, l.buf)
+	} else {
+		l.writeSucceeded(n)
+		l.spare = data[:0]
+	}
+	l.largestWrite = max(l.largestWrite, n)
+	l.updateAcked()
+}
+
+// resumeWrite writes the part of data that file lacks, and returns how much of data the file then has. data belongs at
+// the offset start. Only the file's size tells what is there, because a failed truncation may still have taken effect.
+func resumeWrite(file fsys.File, start int64, data []byte) (int, error) {
+	info, err := file.Stat()
+	if err != nil {
+		return 0, err
+	}
+	present := int(min(max(info.Size()-start, 0), int64(len(data))))
+	n, err := file.Write(data[present:])
+	return present + n, err
+}
+
+func (l *Log) writeSucceeded(n int) {
+	if l.writeErr != nil {
 		l.set.Logf(logfile.Notice, "AOF write error looks solved, Redis can write again.")
 		l.setErrors(nil, l.syncErr)
 	}
-	l.written += int64(nWritten)
-	l.size += int64(nWritten)
-	l.largestWrite = max(l.largestWrite, n)
-	if err == nil {
-		l.spare = data[:0]
-	}
-	l.updateAcked()
+	l.written += int64(n)
+	l.size += int64(n)
+	l.torn = false
 }
 
 // undoShortWrite removes the last n bytes of file, so that no partial record remains. The next write starts at the new
@@ -178,8 +200,8 @@ func undoShortWrite(file fsys.File, n int64) error {
 }
 
 // writeFailed handles a write of n bytes that failed after nWritten bytes. truncErr is the error, if any, from
-// truncating that partial write. writeFailed returns the number of partially written bytes that remain in the file.
-func (l *Log) writeFailed(err error, nWritten, n int, truncErr error) (remain int) {
+// truncating that partial write.
+func (l *Log) writeFailed(err error, nWritten, n int, truncErr error) {
 	log := func(format string, args ...any) {}
 	if l.now-l.errorLogged > writeErrorLogRate {
 		l.errorLogged = l.now
@@ -192,7 +214,7 @@ func (l *Log) writeFailed(err error, nWritten, n int, truncErr error) (remain in
 		if truncErr != nil {
 			log("Could not remove short write from the append-only file.  Redis may refuse to load the AOF the next "+
 				"time it starts.  ftruncate: %s", logfile.Strerror(truncErr))
-			remain = nWritten
+			l.torn = true
 		}
 		err = syscall.ENOSPC // the usual cause of a short write, and the error that Redis reports
 	}
@@ -204,7 +226,6 @@ func (l *Log) writeFailed(err error, nWritten, n int, truncErr error) (remain in
 			Err:  err,
 		}
 	}
-	return remain
 }
 
 // syncNow syncs the file on the caller's goroutine. It releases mu during the sync.
