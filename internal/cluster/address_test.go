@@ -88,7 +88,7 @@ func TestRestartKeepsAddressesThatStillWork(t *testing.T) {
 		for _, m := range w.nodes {
 			m.Start()
 			m.boot()
-			w.Run(time.Duration(seed) * 170 * time.Millisecond)
+			w.Run(time.Duration(seed%20) * 170 * time.Millisecond)
 		}
 		w.until(20*time.Second, w.readyAtRightAddresses)
 	})
