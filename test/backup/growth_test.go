@@ -135,9 +135,26 @@ func TestListOfGrownCluster(t *testing.T) {
 	s.baseAfterClaim(earlyKey, lateKey)
 	s.logUntilClaim("b", 59, "PING", 0, 1)
 	out := s.must("list")
-	want := regexp.MustCompile(`whole cluster ends at .*, 1s before .*\nShard \S+ is recorded from .*\n\d+ objects`)
+	want := regexp.MustCompile(`The last 1s, .*\nShard \S+ is recorded from .*\n\d+ objects`)
 	if !want.Match(out) || strings.Contains(string(out), "--allow-partial") {
 		t.Errorf("list prints:\n%s", out)
+	}
+}
+
+// The log of the old owner is recent, but that does not make the slots recent that it has given to an unrecorded shard.
+func TestSlotsAtUnrecordedShard(t *testing.T) {
+	t.Parallel()
+	const want = "the slots [0-1] are recorded only up to"
+	s := newGrowthScript(t)
+	s.log("a", 3600)
+	if out := s.must("list"); !strings.Contains(string(out), want) {
+		t.Errorf("list prints:\n%s", out)
+	}
+	for maxAge, isTooOld := range map[string]bool{"30m": true, "1d": false} {
+		out, err := s.do("verify", "--json", "--max-age", maxAge)
+		if isRefusal(err) != isTooOld || !strings.Contains(string(out), want) {
+			t.Errorf("verify --max-age %s: %v\n%s", maxAge, err, out)
+		}
 	}
 }
 

@@ -45,6 +45,7 @@ type listing struct {
 	Gaps      []listedPeriod  `json:"gaps"`
 	Refused   []listedRefusal `json:"refused,omitempty"`
 	Undecided []string        `json:"undecided,omitempty"`
+	Outdated  string          `json:"outdated,omitempty"`
 	Objects   int             `json:"objects"`
 	Bytes     int64           `json:"bytes"`
 }
@@ -87,6 +88,7 @@ func (in *invocation) list(ctx context.Context, repo *repository.Repository) err
 	if err := l.addRefusals(ctx, c); err != nil {
 		return err
 	}
+	l.Outdated = restore.Outdated(ctx, c)
 	if in.json {
 		return in.printJSON(l)
 	}
@@ -134,6 +136,9 @@ func (in *invocation) printListing(l listing) error {
 		notes = append(notes, fmt.Sprintf("Shard %s is recorded from %s on: a restore to an earlier time lacks any "+
 			"writes that it had accepted.", r.Shard, showTimeUp(r.From)))
 	}
+	if l.Outdated != "" {
+		notes = append(notes, "Warning: "+l.Outdated+".")
+	}
 	if l.Undecided != nil {
 		notes = append(notes, `The latest state needs --timeline, until "redis-backup retire" decides between `+
 			strings.Join(l.Undecided, ", ")+".")
@@ -150,14 +155,14 @@ func (in *invocation) printListing(l listing) error {
 func (l *listing) describeRefusal(r listedRefusal) string {
 	isFirst := !l.Ranges[0].From.Before(r.From)
 	isLast := !slices.ContainsFunc(l.Ranges, func(other listedRange) bool { return other.To.After(r.To) })
+	length := r.To.Sub(r.From).Round(time.Millisecond)
 	switch {
 	case r.Needs != allowPartial || isFirst == isLast:
 		return fmt.Sprintf("From %s to %s, a restore needs %s.", showTime(r.From), showTimeUp(r.To), r.Needs)
 	case isFirst:
-		return fmt.Sprintf("The backup of the whole cluster begins at %s.", showTimeUp(r.To))
+		return fmt.Sprintf("The first %v, before %s, are not recorded for all shards.", length, showTimeUp(r.To))
 	}
-	return fmt.Sprintf("The backup of the whole cluster ends at %s, %v before that of its newest shard.",
-		showTime(r.From), r.To.Sub(r.From).Round(time.Millisecond))
+	return fmt.Sprintf("The last %v, after %s, are not yet recorded for all shards.", length, showTime(r.From))
 }
 
 // addedShards returns the first range of each shard whose backup begins when the cluster can already be restored.

@@ -287,7 +287,8 @@ func (s *selection) addPart(sh *shard, offset int64, slots layout.SlotSet) (err 
 			return err
 		}
 		s.warn("%s may have been changing their owner, and lack the writes of shard %s from position %s on, which "+
-			"arrived after %s", describe(slots), sh.Shard, plan.Position, formatTime(plan.Time))
+			"arrived after %s, and those of any later owner", describe(slots), sh.Shard, plan.Position,
+			formatTime(plan.Time))
 	}
 	s.parts = append(s.parts, &part{plan: plan, slots: &slots})
 	return nil

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"vermilion/internal/base/crc"
 	"vermilion/internal/layout"
@@ -166,6 +167,21 @@ type fallback struct {
 	slots  layout.SlotSet
 }
 
+// outdatedSlots are taken from fallbacks, because no recorded shard had them at its cut.
+type outdatedSlots struct {
+	slots layout.SlotSet
+	since time.Time // when the oldest of those claims was last confirmed
+}
+
+// describe returns a sentence for the user, or "" if there are no such slots.
+func (o *outdatedSlots) describe() string {
+	if o.slots.Len() == 0 {
+		return ""
+	}
+	return fmt.Sprintf("%s are recorded only up to %s: they are being moved, or their new shard has no backup yet",
+		describe(o.slots), formatTime(o.since))
+}
+
 // lookBack goes through the claims of all shards, newest first, until it has found the pending slots.
 func (s *selection) lookBack(shards []*shard, pending layout.SlotSet) error {
 	var fallbacks []fallback
@@ -186,6 +202,8 @@ func (s *selection) lookBack(shards []*shard, pending layout.SlotSet) error {
 			}
 		default:
 			fallbacks = addFallback(fallbacks, fallback{sh, offset, found}, owned)
+			s.outdated.slots.AddAll(&found)
+			s.outdated.since = sh.claim.To
 		}
 		pending.RemoveAll(&found)
 		for _, imp := range sh.claim.Imports {

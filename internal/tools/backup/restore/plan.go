@@ -22,6 +22,7 @@ type selection struct {
 	time     time.Time // zero for the latest state, until the cuts are known
 	parts    []*part
 	divided  layout.SlotSet // the slots that are taken from two shards
+	outdated outdatedSlots
 	warnings []string
 }
 

@@ -94,6 +94,15 @@ func Undecided(ctx context.Context, c *repository.Catalog) (ids []string) {
 	return ids
 }
 
+// Outdated describes the slots whose latest state is older than the logs, or returns "". It needs no key.
+func Outdated(ctx context.Context, c *repository.Catalog) string {
+	s, err := tryLatest(ctx, c)
+	if err != nil { // Refusals and Undecided report why
+		return ""
+	}
+	return s.outdated.describe()
+}
+
 // tryLatest plans a restore of the latest state as far as that is possible without a key.
 func tryLatest(ctx context.Context, c *repository.Catalog) (*selection, error) {
 	return repository.Retry(ctx, c, func(c *repository.Catalog) (*selection, error) {

@@ -120,11 +120,22 @@ func (r *Report) checkLatest(ctx context.Context, c *repository.Catalog) {
 		}
 	}
 	for _, shard := range slices.Sorted(maps.Keys(ends)) {
-		if r.options.MaxAge > 0 && time.Since(ends[shard]).Abs() > r.options.MaxAge {
+		if r.isTooOld(ends[shard]) {
 			r.problem("the backup of shard %s is too old or wrongly dated (see --max-age): it ends at %s", shard,
 				formatTime(ends[shard]))
 		}
 	}
+	switch outdated := s.outdated.describe(); {
+	case outdated == "":
+	case r.isTooOld(s.outdated.since):
+		r.problem("%s (see --max-age)", outdated)
+	default:
+		r.Warnings = append(r.Warnings, outdated)
+	}
+}
+
+func (r *Report) isTooOld(end time.Time) bool {
+	return r.options.MaxAge > 0 && time.Since(end).Abs() > r.options.MaxAge
 }
 
 // checkLogs looks for segments that no base leads to. Pruning may leave some before the oldest base.
