@@ -48,6 +48,14 @@ func awaitCheck(t *testing.T, password string, n *grouptest.Node) {
 	})
 }
 
+// wantAdvice expects redis-cli --cluster to fail, and to name the missing step.
+func wantAdvice(t *testing.T, advice string, args ...string) {
+	t.Helper()
+	if out, ok := clusterCLI(t, "", args...); ok || !strings.Contains(out, advice) {
+		t.Errorf("%s does not fail with %q:\n%s", args, advice, out)
+	}
+}
+
 // serverCommand runs a server that is expected to exit by itself.
 func serverCommand(t *testing.T, dir string, args ...string) (output string, err error) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -168,6 +176,7 @@ func TestGroupBecomesCluster(t *testing.T) {
 		g.Must(t, strings.Fields(line)...)
 	}
 	digest := g.AwaitSameDigest(t)
+	wantAdvice(t, "has no raft-cluster", "create", g.Nodes[0].Addr)
 	for i, n := range g.Nodes {
 		restart(t, n, inShop...)
 		if got := g.AwaitSameDigest(t); got != digest {
@@ -187,13 +196,10 @@ func TestGroupBecomesCluster(t *testing.T) {
 	c := grouptest.NewCluster(steady)
 	added := c.NewGroup(t)
 	startAll(t, added)
-	if out, _ := clusterCLI(t, "", "add-node", added.Nodes[0].Addr, g.Nodes[0].Addr); !strings.Contains(out, "create") {
-		t.Errorf("add-node does not name the missing step:\n%s", out)
-	}
-	if out, ok := clusterCLI(t, "", "check", g.Nodes[0].Addr); ok || !strings.Contains(out, "create") {
-		t.Errorf("check does not name the missing step:\n%s", out)
-	}
+	wantAdvice(t, "--cluster create", "add-node", added.Nodes[0].Addr, g.Nodes[0].Addr)
+	wantAdvice(t, "--cluster create", "check", g.Nodes[0].Addr)
 	mustClusterCLI(t, "", "create", g.Nodes[0].Addr)
+	wantAdvice(t, "add-node "+added.Nodes[0].Addr, "add-node", g.Nodes[0].Addr, added.Nodes[0].Addr)
 	mustClusterCLI(t, "", "add-node", added.Nodes[0].Addr, g.Nodes[0].Addr)
 	mustClusterCLI(t, "", "rebalance", g.Nodes[0].Addr, "--cluster-use-empty-masters")
 	c.Shards = []*grouptest.Group{g, added}

@@ -78,8 +78,9 @@ func (m *Manager) openEmptyNode(host string, port int) (*plan.Node, error) {
 		return nil, err
 	}
 	if len(view) > 1 || keys.Int > 0 {
-		return nil, failf("[ERR] Node %s is not empty. It knows other nodes (CLUSTER NODES lists them) or has keys "+
+		notEmpty := failf("[ERR] Node %s is not empty. It knows other nodes (CLUSTER NODES lists them) or has keys "+
 			"in database 0.", n.Addr())
+		return nil, m.explainRefusal(n, notEmpty)
 	}
 	return n, nil
 }

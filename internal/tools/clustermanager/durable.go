@@ -46,6 +46,18 @@ func (m *Manager) openLeader(host string, port int) (*plan.Node, remote.Fields, 
 	}
 }
 
+// explainRefusal returns the error for a node that cannot enter a cluster. Redis's reason would lead the operator of a
+// Raft group astray, such as to deleting its keys, so it is replaced for those.
+func (m *Manager) explainRefusal(n *plan.Node, reason error) error {
+	reply, err := m.do(n, "INFO", "raft")
+	group := remote.ParseInfo(reply.Str)["raft_group"]
+	if err != nil || group == "" {
+		return reason
+	}
+	return failf("[ERR] Node %s is in the Raft group '%s', but has no raft-cluster. Restart the group's nodes one by "+
+		"one with that setting. They keep their keys.", n.Addr(), group)
+}
+
 func (m *Manager) disconnect(n *plan.Node) {
 	m.conns[n].Close()
 	delete(m.conns, n)
@@ -177,7 +189,7 @@ func (m *Manager) checkFounded(n *plan.Node) error {
 	}
 	if remote.ParseInfo(info.Str)["raft_cluster_id"] == "" {
 		return failf("[ERR] The group of %s belongs to no cluster. Start one with --cluster create %[1]s, or join "+
-			"one with --cluster add-node.", n.Addr())
+			"one with --cluster add-node %[1]s MEMBER.", n.Addr())
 	}
 	return nil
 }
@@ -189,6 +201,9 @@ func (m *Manager) addShard() error {
 	}
 	member := m.nodes[0]
 	if err := m.checkFounded(member); err != nil {
+		return err
+	}
+	if err := m.check(true); err != nil {
 		return err
 	}
 	leader, _, err := m.openOutsider(m.Args[0], false)

@@ -21,11 +21,11 @@ func (m *Manager) addNode() error {
 	if err := m.loadFrom(member, memberPort); err != nil {
 		return err
 	}
-	if err := m.check(true); err != nil {
-		return err
-	}
 	if m.durable {
 		return m.addShard()
+	}
+	if err := m.check(true); err != nil {
+		return err
 	}
 	master, err := m.masterForNew()
 	if err != nil {

@@ -115,7 +115,8 @@ func (m *Manager) openNode(host string, port int) (n *plan.Node, view []*plan.No
 	case err != nil:
 		return nil, nil, err
 	case !enabled:
-		return nil, nil, failf("[ERR] Node %s is not configured as a cluster node.", dialed.Addr())
+		notEnabled := failf("[ERR] Node %s is not configured as a cluster node.", dialed.Addr())
+		return nil, nil, m.explainRefusal(dialed, notEnabled)
 	}
 	if view, n, err = m.view(dialed); err != nil {
 		return nil, nil, err
