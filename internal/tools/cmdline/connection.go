@@ -65,6 +65,10 @@ func ApplyTLS(options tlsconf.Client, servers ...*remote.Server) (err error) {
 		if s.TLSConfig, err = options.Config(); err != nil {
 			return err
 		}
+		// Anyone can get a certificate from a public CA, so its signature proves nothing without the host name.
+		if !options.Insecure && options.CACert == "" && options.CACertDir == "" {
+			s.TLSConfig.InsecureSkipVerify = false
+		}
 	}
 	if given && !used {
 		return ErrUnusedTLS
