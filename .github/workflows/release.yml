@@ -79,6 +79,13 @@ jobs:
         with:
           name: packages
       - run: sha256sum --check SHA256SUMS
+      - name: Refuse to replace the image and the chart of a finished release
+        run: |
+          gh api --paginate "repos/$GITHUB_REPOSITORY/releases" --jq '.[] | select(.draft | not) | .tag_name' >released
+          if grep -qxF "$GITHUB_REF_NAME" released; then
+            echo "$GITHUB_REF_NAME has already been released"
+            exit 1
+          fi
       - name: Log in to the registry
         run: |
           docker login "${IMAGE%%/*}" --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"

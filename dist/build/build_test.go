@@ -153,7 +153,7 @@ func TestSBOM(t *testing.T) {
 	if err := json.Unmarshal([]byte(read(t, b.out, "vermilion-0.1.0+1.spdx.json")), &doc); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"std", "github.com/google/go-containerregistry"} {
+	for _, want := range []string{"stdlib", "github.com/google/go-containerregistry"} {
 		if !slices.ContainsFunc(doc.Packages, func(p spdxPackage) bool { return p.Name == want && p.Version != "" }) {
 			t.Errorf("%s is missing in %+v", want, doc.Packages)
 		}

@@ -24,6 +24,7 @@ func TestCheckRelease(t *testing.T) {
 	for _, c := range []struct{ tag, modified, date, wantErr string }{
 		{tag, "0", "2027-01-31", ""},
 		{tag + "1", "0", "2027-01-31", "the tag is"},
+		{tag + "-rc.1", "0", "2027-01-31", "pre-release"},
 		{tag, "1", "2027-01-31", "uncommitted"},
 		{tag, "0", "unreleased", "CHANGELOG.md"},
 	} {
@@ -33,6 +34,17 @@ func TestCheckRelease(t *testing.T) {
 		if (err == nil) != (c.wantErr == "") || (err != nil && !strings.Contains(err.Error(), c.wantErr)) {
 			t.Errorf("%+v: %v", c, err)
 		}
+	}
+}
+
+func TestReleaseNeedsCommit(t *testing.T) {
+	t.Setenv("SOURCE_DATE_EPOCH", "1")
+	src, err := findSource()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := src.checkRelease("v" + version.Vermilion); err == nil || !strings.Contains(err.Error(), "its commit") {
+		t.Errorf("got the error %v", err)
 	}
 }
 

@@ -66,7 +66,7 @@ func (b *builder) writeSBOM(built []platform) error {
 			if err != nil {
 				return err
 			}
-			modules["std"] = strings.TrimPrefix(info.GoVersion, "go")
+			modules["stdlib"] = strings.TrimPrefix(info.GoVersion, "go") // its name in vulnerability databases
 			for _, dep := range info.Deps {
 				modules[dep.Path] = dep.Version
 			}

@@ -22,12 +22,15 @@ type source struct {
 	built   version.Source // the build information that the programs report
 }
 
+// unknownCommit stands for the commit in a build that does not ask git.
+const unknownCommit = "00000000"
+
 func findSource() (source, error) {
 	root, err := output("", "go", "list", "-m", "-f", "{{.Dir}}", "vermilion")
 	if err != nil {
 		return source{}, err
 	}
-	built := version.Source{Commit: "00000000", Modified: "0"}
+	built := version.Source{Commit: unknownCommit, Modified: "0"}
 	seconds := os.Getenv("SOURCE_DATE_EPOCH")
 	if seconds == "" {
 		commit, err := output(root, "git", "log", "-1", "--format=%H %ct")
@@ -58,6 +61,12 @@ var releaseHeading = regexp.MustCompile(`(?m)^## ` + regexp.QuoteMeta(version.Ve
 
 // checkRelease returns an error if the source must not be released under a tag, which need not exist yet.
 func (s source) checkRelease(tag string) error {
+	if strings.Contains(tag, "-") {
+		return fmt.Errorf("%s is a pre-release, which would be published as the latest version", tag)
+	}
+	if s.built.Commit == unknownCommit {
+		return errors.New("a release must name its commit; unset SOURCE_DATE_EPOCH")
+	}
 	if want := "v" + version.Vermilion; tag != want {
 		return fmt.Errorf("the tag is %s, but the source is %s", tag, want)
 	}
