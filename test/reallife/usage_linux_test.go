@@ -110,7 +110,11 @@ func countGoroutines(t *testing.T, s *oracle.Server) int64 {
 		stacks, _, complete = strings.Cut(s.Log.String()[start:], "\n--------\n")
 		return complete
 	})
-	return int64(strings.Count(stacks, "\ngoroutine "))
+	count := strings.Count(stacks, "\ngoroutine ")
+	if count == 0 {
+		t.Fatalf("the log shows no goroutines:\n%s", stacks)
+	}
+	return int64(count)
 }
 
 // fillBuffers fills each node's replication backlog and its cache of log entries, of 8 MiB each. The application would
