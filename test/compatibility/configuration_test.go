@@ -1,12 +1,14 @@
 package compatibility
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
 
+	"vermilion/internal/config"
 	"vermilion/test/deploytest"
 	"vermilion/test/oracle"
 )
@@ -41,6 +43,23 @@ func writeConfiguration(t *testing.T, r release, dir string) {
 
 func checkConfiguration(t *testing.T, r release, dir string) {
 	r.check(t, startConfigured(t, dir, "redis.conf"), settingsScript)
+}
+
+// writeParameters writes all names of all parameters.
+func writeParameters(t *testing.T, _ release, dir string) {
+	var names strings.Builder
+	for _, p := range config.Params() {
+		fmt.Fprintln(&names, p.Name, p.Alias, p.Valkey)
+	}
+	must(t, os.WriteFile(filepath.Join(dir, "names"), []byte(names.String()), 0o600))
+}
+
+func checkParameters(t *testing.T, _ release, dir string) {
+	for name := range strings.FieldsSeq(read(t, filepath.Join(dir, "names"))) {
+		if config.Lookup(name) == nil {
+			t.Errorf("the parameter %s is no longer accepted", name)
+		}
+	}
 }
 
 func writeCluster(t *testing.T, _ release, dir string) {

@@ -31,6 +31,8 @@ type fixture struct {
 
 var fixtures = []fixture{
 	{"rdb", writeRDB, checkRDB},
+	{"rdb-versions", writeVersions, checkVersions},
+	{"payloads", writePayloads, checkPayloads},
 	{"index-segment", writeSegment, checkSegment},
 	{"aof", writeAOF("yes"), checkAOF},
 	{"aof-without-preamble", writeAOF("no"), checkAOF},
@@ -39,6 +41,7 @@ var fixtures = []fixture{
 	{"group", writeGroup, checkGroup},
 	{"durable-cluster", writeDurableCluster, checkDurableCluster},
 	{"configuration", writeConfiguration, checkConfiguration},
+	{"parameters", writeParameters, checkParameters},
 	{"cluster", writeCluster, checkCluster},
 	{"sentinel", writeSentinel, checkSentinel},
 }

@@ -1,11 +1,13 @@
 package compatibility
 
 import (
+	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"testing"
 
 	"filippo.io/age"
@@ -38,6 +40,61 @@ func writeRDB(t *testing.T, r release, dir string) {
 }
 
 func checkRDB(t *testing.T, r release, dir string) { checkLoaded(t, r, start(t, dir)) }
+
+var rdbVersions = []int{10, 11, 12, 13, 14, 80}
+
+// firstWithFieldExpiry is the first RDB version that stores the expiration times of hash fields.
+const firstWithFieldExpiry = 12
+
+// writeVersions writes an RDB file of each version, with the types whose encodings differ, and in another database.
+func writeVersions(t *testing.T, _ release, dir string) {
+	for _, version := range rdbVersions {
+		name := strconv.Itoa(version)
+		c := start(t, dir, "--dbfilename", name+".rdb", "--rdb-version", name)
+		for _, line := range []string{
+			"SELECT 5", "SADD set a", "HSET hash a 1", "XADD stream 1-1 n 1", "XGROUP CREATE stream workers 0",
+			"XREADGROUP GROUP workers ann STREAMS stream >",
+		} {
+			send(t, c, line)
+		}
+		if version >= firstWithFieldExpiry {
+			send(t, c, "HEXPIREAT hash 32503680000 FIELDS 1 a")
+		}
+		c.Must(t, "SAVE")
+	}
+}
+
+func checkVersions(t *testing.T, _ release, dir string) {
+	for _, version := range rdbVersions {
+		c := start(t, dir, "--dbfilename", strconv.Itoa(version)+".rdb")
+		send(t, c, "SELECT 5")
+		want(t, c, "SMEMBERS set", "a")
+		want(t, c, "HGETALL hash", "a 1")
+		want(t, c, "XPENDING stream workers", "1 1-1 1-1 ann 1")
+		if version >= firstWithFieldExpiry {
+			want(t, c, "HEXPIRETIME hash FIELDS 1 a", "32503680000")
+		}
+	}
+}
+
+// writePayloads writes the reply to DUMP for each key, into a file that is named after the key.
+func writePayloads(t *testing.T, r release, dir string) {
+	c := startSource(t, r, t.TempDir())
+	for key := range strings.FieldsSeq(send(t, c, "KEYS *")) {
+		must(t, os.WriteFile(filepath.Join(dir, url.QueryEscape(key)), c.Must(t, "DUMP", key).Text, 0o600))
+	}
+}
+
+// checkPayloads compares each restored value with the one in the release's RDB file, which checkRDB checks.
+func checkPayloads(t *testing.T, r release, dir string) {
+	loaded, restored := start(t, unpack(t, r.file("rdb.zip"))), start(t, t.TempDir())
+	for key := range strings.FieldsSeq(send(t, loaded, "KEYS {"+snapshotPart+"}*")) {
+		restored.Must(t, "RESTORE", key, "0", read(t, filepath.Join(dir, url.QueryEscape(key))))
+		// The other value loses what a payload does not hold: its expiration time and its compaction rules.
+		loaded.Must(t, "RESTORE", key, "0", string(loaded.Must(t, "DUMP", key).Text), "REPLACE")
+		want(t, restored, "DEBUG DIGEST-VALUE "+key, send(t, loaded, "DEBUG DIGEST-VALUE "+key))
+	}
+}
 
 // writeSegment writes an RDB file with an index segment, which is saved only if it is flushed and has 1 MB or more.
 func writeSegment(t *testing.T, _ release, dir string) {
