@@ -354,6 +354,13 @@ func TestRulesAreExact(t *testing.T) {
 	}
 }
 
+// hasFreedNothing reports whether the series s, which has the given retention, still stores its sample at time 0.
+func hasFreedNothing(c *servertest.Client, retention int) bool {
+	c.Want("TS.ALTER s RETENTION 0", "OK")
+	defer c.Want(fmt.Sprint("TS.ALTER s RETENTION ", retention), "OK")
+	return len(c.Line("TS.RANGE s 0 0").Elems) == 1
+}
+
 // A late or replaced sample counts like any other, although the source has only the end of its bucket.
 func TestRulesOutlastRetention(t *testing.T) {
 	const retention, duration = 10, 100
@@ -381,6 +388,9 @@ func TestRulesOutlastRetention(t *testing.T) {
 		before := maps.Clone(model)
 		for range 5 {
 			addLate(duration - 1)
+		}
+		if hasFreedNothing(c, retention) { // chunks that late samples have split may outlast the bucket
+			before = model
 		}
 		amendable := strings.Fields("min max sum count countnan countall first last")
 		model.checkRules(t, c, amendable, a, set)
