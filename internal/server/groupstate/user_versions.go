@@ -55,6 +55,10 @@ type stamp struct {
 	source  string // the history of that change among the latest whose definition this shard has
 }
 
+// noSource is the source of a definition that has been replaced, while the replacement has yet to arrive. In a
+// conflict, a shard passes on the stamps of all definitions, but only its own definition.
+const noSource = "-"
+
 // original is the stamp of an item that has not changed since the cluster was founded.
 var original = stamp{created: Vector{"": 0}, latest: Vector{"": 0}}
 
@@ -125,24 +129,27 @@ func mergeStamps(our, their stamp, weSaw, theySaw Vector) (merged stamp, takesTh
 	// A shard that has seen an item's creation, and does not have it, has deleted the item.
 	oursLives := our.created != nil && maps.Equal(our.created.survivors(their.created, theySaw), our.created)
 	theirsLives := their.created != nil && maps.Equal(their.created.survivors(our.created, weSaw), their.created)
+	ourKept, theirKept := our.latest.survivors(their.latest, theySaw), their.latest.survivors(our.latest, weSaw)
+	// A definition that has been replaced does not return when its replacement is deleted.
 	switch {
-	case !oursLives && !theirsLives:
-		return stamp{}, false
-	case !theirsLives:
+	case oursLives && theirsLives:
+	case oursLives && maps.Equal(ourKept, our.latest):
 		return our, false
-	case !oursLives:
+	case theirsLives && maps.Equal(theirKept, their.latest):
 		return their, true
+	default:
+		return stamp{}, false
 	}
-	kept := our.latest.survivors(their.latest, theySaw)
-	merged = stamp{
-		created: our.created.join(their.created), latest: kept.join(their.latest.survivors(our.latest, weSaw)),
-		source: our.source,
-	}
-	if _, isKept := kept[our.source]; isKept {
+	merged = stamp{created: our.created.join(their.created), latest: ourKept.join(theirKept), source: our.source}
+	if _, isKept := ourKept[our.source]; isKept {
 		return merged, false
 	}
-	merged.source = their.source
-	return merged, true
+	if _, isKept := theirKept[their.source]; isKept {
+		merged.source = their.source
+		return merged, true
+	}
+	merged.source = noSource
+	return merged, false
 }
 
 // Apply implements Kind.

@@ -123,3 +123,9 @@ func TestUsersConverge(t *testing.T) {
 		wantRules(t, replicas, "u0", slices.Repeat([]string{"[last]"}, len(replicas))...)
 	}
 }
+
+// Two shards create a user, a third replaces both definitions, and one of the two deletes the user.
+func TestReplacementIsDeleted(t *testing.T) { campaign.Replay(t, 425346238, TestUsersConverge) }
+
+// Each of two shards knows that the other's definition has been replaced, but neither has a replacement.
+func TestBothDefinitionsAreReplaced(t *testing.T) { campaign.Replay(t, 425419180, TestUsersConverge) }
