@@ -13,7 +13,7 @@ const failoversPerSeed = 100
 // TestFailovers runs 100,000 failovers at its full size. cluster_test.go has the guarantees that it checks.
 func TestFailovers(t *testing.T) {
 	var total cluster
-	// The scale is applied twice, because the full size takes five minutes.
+	// The scale is applied twice, because the full size takes over ten minutes.
 	for seed := range campaign.Seeds(t, campaign.Size(t, 100_000/failoversPerSeed)) {
 		c := runChaos(t, seed, "")
 		c.verify()

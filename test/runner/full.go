@@ -115,8 +115,9 @@ func fullCampaigns(getenv func(string) string) (campaigns, error) {
 }
 
 func fullUnits(p *project, c campaigns) []phase {
+	timeout := fmt.Sprintf("-timeout=%.0fm", 60*max(1, c.scale)) // the simulation of Raft needs a quarter of that
 	units := p.unitPackages()
-	plain := c.units(plainBuild, units.prioritize("internal/cluster"))
+	plain := c.units(plainBuild, units.prioritize("internal/raftgroup", "internal/cluster"), timeout)
 	invariants := c.units(invariantsBuild, units.within(invariantPackages...))
 	return slices.Concat(
 		[]phase{{name: "install", run: install}},
