@@ -62,6 +62,7 @@ type pendingImport struct {
 	slots   SlotSet
 	source  string // node ID
 	since   int64  // Unix ms
+	epoch   uint64 // the claim needs a higher one
 	claimed bool
 }
 
@@ -248,8 +249,8 @@ func (s *State) ResolveExport(id, reporterID string, o Outcome) {
 		// A replica may have been promoted and may now own the slots, so leave the export unresolved.
 	case reporterID == s.export.Target:
 		s.rollBackExport()
-	default:
-		s.overrideExport()
+	case s.tryNewEpoch(s.export.Epoch): // so that this node wins if the target comes back and claims the slots
+		s.rollBackExport()
 	}
 	s.cutoverChanged()
 }
@@ -261,16 +262,10 @@ func (s *State) ForceExport(id string) bool {
 	if !s.isExporting(id) || s.exportPhase != ExportUnresolved || s.Now-s.exportSince < s.NodeTimeout {
 		return false
 	}
-	s.overrideExport()
+	s.forceNewEpoch() // so that this node wins if the target comes back and claims the slots
+	s.rollBackExport()
 	s.cutoverChanged()
 	return true
-}
-
-// overrideExport ends an export and keeps its slots on this node under a new epoch. The new epoch ensures that this
-// node wins if the target comes back and claims the slots.
-func (s *State) overrideExport() {
-	s.newEpoch()
-	s.rollBackExport()
 }
 
 // rollBackExport ends an export and keeps its slots on this node.
@@ -497,7 +492,9 @@ func (s *State) AcceptImport(id string, slots *SlotSet, source string, epoch uin
 		return refuse("the epoch %d is too large", epoch)
 	}
 	s.CurrentEpoch = max(s.CurrentEpoch, epoch)
-	s.imports = append(s.imports, &pendingImport{id: id, slots: *slots, source: source, since: s.Now})
+	imp := &pendingImport{id: id, slots: *slots, source: source, since: s.Now, epoch: s.CurrentEpoch}
+	s.imports = append(s.imports, imp)
+	s.reserveEpoch(imp.epoch) // the masters answer while the caller waits for the replicas
 	return nil
 }
 
@@ -512,6 +509,15 @@ func (s *State) ReplicateImport(slots *SlotSet) {
 	added.RemoveAll(&master.Slots)
 	s.assignUnclaimed(master, &added)
 	s.finish()
+}
+
+// AcceptedImports returns the slots of the unfinished imports. A replica that has just synchronized needs them for
+// ReplicateImport.
+func (s *State) AcceptedImports() (slots SlotSet) {
+	for _, imp := range s.imports {
+		slots.AddAll(&imp.slots)
+	}
+	return slots
 }
 
 func (s *State) pendingImport(id string) *pendingImport {
@@ -537,6 +543,9 @@ func (s *State) ClaimImport(id string, replicasAcked bool) (epoch uint64, err er
 	if s.AwaitingQuorum() || s.mayBeReplaced() || (!replicasAcked && (s.down || s.Now-imp.since < 2*s.NodeTimeout)) {
 		return 0, nil
 	}
+	if !s.tryNewEpoch(imp.epoch) {
+		return 0, nil
+	}
 	for slot := range imp.slots.All() {
 		s.unassignSlot(slot)
 		s.assignSlot(s.Self, slot)
@@ -546,7 +555,6 @@ func (s *State) ClaimImport(id string, replicasAcked bool) (epoch uint64, err er
 		s.noteImported(source.Shard(), &imp.slots)
 	}
 	imp.claimed = true
-	s.newEpoch()
 	s.broadcastPong(false)
 	s.todo |= evaluate
 	s.cutoverChanged()
@@ -592,14 +600,6 @@ func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, ok bool
 		current = s.export == nil || s.export.Epoch > e.Epoch || !s.export.Slots.Overlaps(&e.Slots)
 	}
 	return Outcome{Owner: owner.ID, Epoch: owner.ConfigEpoch}, current && claimed == e.Slots
-}
-
-// newEpoch gives this node a configuration epoch above all known epochs.
-func (s *State) newEpoch() {
-	s.CurrentEpoch++
-	s.Self.ConfigEpoch = s.CurrentEpoch
-	s.todo |= save | sync
-	s.log.Noticef("New configEpoch set to %d", s.Self.ConfigEpoch)
 }
 
 // noteImported remembers that this node has imported slots from a shard.

@@ -118,10 +118,33 @@ func TestNoNewEpochDuringFailover(t *testing.T) {
 			w.Run(100 * time.Microsecond) // until the request for votes arrives
 		}
 		old.must(old.do(func(s *State) error { s.resolveCollision(&Node{ID: "z"}); return nil }))
+		if old.s.reservedEpoch > successor.s.CurrentEpoch {
+			t.Errorf("mode %d: the master has reserved an epoch above its successor's", mode)
+		}
 		w.Run(10 * time.Second)
 		w.mustAgree()
 		if successor.s.Self.Is(Replica) || old.s.Self.Is(Master) {
 			t.Errorf("mode %d: the failover was undone", mode)
+		}
+	}
+}
+
+// A master that is cut off while it takes new epochs must not outrank the replica that is elected in its place.
+func TestNewEpochsInPartition(t *testing.T) {
+	for _, step := range []string{"claim", "finish"} {
+		mw := newMigrationWorld(newWorld(t, 1, 3, 1))
+		old, successor := mw.servers[1], mw.servers[4]
+		mw.at(step, func() { mw.Split(old.Node) })
+		mw.servers[0].export(mw.groups[0], old)
+		mw.Run(time.Second)
+		for range 2 {
+			old.apply(func(s *State) { s.resolveCollision(&Node{ID: "z"}) })
+		}
+		mw.until(time.Minute, func() bool { return successor.s.Self.Is(Master) })
+		mw.Heal()
+		mw.settle()
+		if old.source != successor.machine {
+			t.Errorf("%s: the failover was undone", step)
 		}
 	}
 }
@@ -357,3 +380,6 @@ func TestParseExport(t *testing.T) {
 		t.Errorf("the slots are %v", got)
 	}
 }
+
+// With this seed, a replica synchronizes after its master has accepted an import, and is then elected.
+func TestReplicaSyncsDuringCutover(t *testing.T) { campaign.Replay(t, 425345128, TestCutoverChaos) }

@@ -152,8 +152,14 @@ func (sv *server) setReplica(r *server, follows bool) {
 	case i >= 0 && !follows:
 		sv.streams = slices.Delete(sv.streams, i, i+1)
 	case i < 0 && follows && sv.source == nil:
-		export := sv.replicated
-		sv.streams = append(sv.streams, &stream{to: r, records: []func(*State){func(s *State) { s.ReplicateExport(export) }}})
+		export, accepted := sv.replicated, sv.s.AcceptedImports()
+		wholeState := func(s *State) {
+			s.ReplicateExport(export)
+			if accepted.Len() > 0 {
+				s.ReplicateImport(&accepted)
+			}
+		}
+		sv.streams = append(sv.streams, &stream{to: r, records: []func(*State){wholeState}})
 	}
 }
 

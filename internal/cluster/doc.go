@@ -23,7 +23,7 @@
 // higher epoch wins, in whatever order the claims arrive. A replica that takes over needs an epoch that no other node
 // has, so it holds an election: each master has one vote per epoch, and a majority elects the new master. Slot
 // migrations and CLUSTER FAILOVER TAKEOVER create a new epoch without an election. If two masters then have the same
-// epoch, the one with the smaller ID takes a new one.
+// epoch, the one with the smaller ID takes a new one. epoch.go explains how such an epoch avoids undoing a failover.
 //
 // # Failure detection
 //

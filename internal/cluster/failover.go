@@ -314,10 +314,7 @@ func (s *State) bumpEpoch() bool {
 	if me.ConfigEpoch != 0 && me.ConfigEpoch == highest {
 		return false
 	}
-	s.CurrentEpoch++
-	me.ConfigEpoch = s.CurrentEpoch
-	s.todo |= save | sync
-	s.log.Noticef("New configEpoch set to %d", me.ConfigEpoch)
+	s.forceNewEpoch()
 	return true
 }
 

@@ -87,6 +87,7 @@ type Node struct {
 	orphanedAt int64 // when it lost its last working replica
 	// number of pongs that this node must still send to count as having answered the local quorumCheck
 	pendingPongs int
+	currentEpoch uint64 // as last announced
 
 	Slots SlotSet
 }

@@ -280,6 +280,7 @@ func (s *State) Reset(hard bool) {
 	if hard {
 		s.CurrentEpoch = 0
 		s.lastVoteEpoch = 0
+		s.reservedEpoch = 0
 		s.Self.ConfigEpoch = 0
 		s.log.Noticef("configEpoch set to 0 via CLUSTER RESET HARD")
 		s.rename(s.Self, s.newID())

@@ -105,6 +105,7 @@ func (s *State) sender(l *Link, m *Message) *Node {
 // noteProgress records the epochs and the replication offset from a message's header.
 func (s *State) noteProgress(sender *Node, m *Message) {
 	s.CurrentEpoch = max(s.CurrentEpoch, m.CurrentEpoch)
+	sender.currentEpoch = m.CurrentEpoch
 	// Accept a new configuration epoch only from the message types that also update the sender's slots. Otherwise the
 	// new epoch would be applied to an outdated set of slots.
 	if (m.Type == Ping || m.Type == Pong || m.Type == Meet) && m.ConfigEpoch > sender.ConfigEpoch {
@@ -364,17 +365,6 @@ func (s *State) compareSlots(sender *Node, m *Message) {
 			return // send one Update at a time; the sender's next message triggers another if needed
 		}
 	}
-}
-
-// resolveCollision handles two masters with the same epoch. Only the master with the smaller ID takes a new epoch.
-func (s *State) resolveCollision(other *Node) {
-	if other.ID <= s.Self.ID || (s.Self.NumSlots > 0 && s.mayBeReplaced()) {
-		return
-	}
-	s.CurrentEpoch++
-	s.Self.ConfigEpoch = s.CurrentEpoch
-	s.todo |= save | sync
-	s.log.Verbosef("WARNING: configEpoch collision with node %s. configEpoch set to %d", other, s.Self.ConfigEpoch)
 }
 
 // receiveGossip processes the gossip entries of a message: it adds unknown nodes, and updates failure reports, pong

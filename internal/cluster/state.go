@@ -93,6 +93,7 @@ type State struct {
 	resumedAt         int64 // when the process last resumed from a stall; 0 if never
 	quorumCheck       quorumCheck
 	lastVoteEpoch     uint64 // epoch of the last vote
+	reservedEpoch     uint64 // see reserveEpoch
 
 	todo todo
 	work Work

@@ -113,10 +113,12 @@ func TestYieldingMasterKeepsItsEpoch(t *testing.T) {
 	rival := &Node{ID: "g"} // sorts after all IDs
 	epoch := old.s.Self.ConfigEpoch
 	old.s.resolveCollision(rival)
-	if old.s.Self.ConfigEpoch != epoch {
+	if old.s.Self.ConfigEpoch != epoch || old.s.reservedEpoch > epoch {
 		t.Fatal("the master took a new epoch while it yielded")
 	}
 	w.Run(replicationtest.Timeout)
+	old.s.resolveCollision(rival)
+	w.Run(time.Second) // until the other masters know the reserved epoch
 	old.s.resolveCollision(rival)
 	if old.s.Self.ConfigEpoch == epoch {
 		t.Error("the collision was not resolved afterwards")
