@@ -234,6 +234,28 @@ func TestAtomicMigrationInterrupted(t *testing.T) {
 	gone(successor)
 }
 
+// A snapshot has the keys of an import, but not the state of the migration. That must follow it, however late it begins.
+func TestReplicaSyncsDuringImport(t *testing.T) {
+	t.Parallel()
+	ours := oracle.Ours(t)
+	source, target, replica := start(t, ours), start(t, ours), start(t, ours)
+	join(t, []*node{target, source}, nil)
+	source.c.Must(t, "SET", "a", "value") // in slot 15495
+	source.c.Must(t, "DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", "1")
+	source.c.Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "15000", "15999", "NODE", target.id)
+	oracle.Eventually(t, "the target has the copy", func() bool { return stored(t, target) == 1 })
+	target.c.Must(t, "CONFIG", "SET", "repl-diskless-sync-delay", "2")
+	replica.c.Must(t, "CLUSTER", "MEET", "127.0.0.1", target.args[1], target.args[5])
+	oracle.AwaitClusterAgreement(t, servers([]*node{source, target, replica})...)
+	replica.c.Must(t, "CLUSTER", "REPLICATE", target.id)
+	oracle.Eventually(t, "the replica has loaded", func() bool { return replica.c.Info(t, "master_link_status") == "up" })
+	oracle.Eventually(t, "the replica hides the copy", func() bool {
+		return stored(t, replica) == 1 && size(t, []*node{replica}) == 0
+	})
+	source.c.Must(t, "DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", "0")
+	oracle.Eventually(t, "the replica shows the key", func() bool { return size(t, []*node{replica}) == 1 })
+}
+
 // A replica of a Valkey master that is importing slots hides their keys until the master owns the slots.
 func TestReplicaOfImportingValkey(t *testing.T) {
 	t.Parallel()

@@ -29,6 +29,7 @@ type announcedState struct {
 	stale    layout.SlotSet
 	export   *cluster.Export
 	numSyncs int64 // the result of protocol.numSyncs when this state was sent
+	offset   int64 // the replication offset after the whole state was last sent
 }
 
 // onClusterChange is called after the server has applied a change of the cluster state. It updates the replicas and
@@ -39,7 +40,7 @@ func (p *protocol) onClusterChange(s *cluster.State) {
 }
 
 // numSyncs returns the number of full and partial replica synchronizations so far. The caller must hold the gate.
-func (p *protocol) numSyncs() int64 { return p.replicas.FullSyncs + p.replicas.PartialSyncs }
+func (p *protocol) numSyncs() int64 { return p.replicas.StreamStarts }
 
 // notifyReplicas sends changes of the migration state to the replicas. If a replica has synchronized since the last
 // call, that replica may have missed earlier changes, so the whole state is sent. The gate must be held exclusively.
@@ -49,7 +50,7 @@ func (p *protocol) notifyReplicas(s *cluster.State) {
 	}
 	prev := p.announced
 	export, _ := s.Export()
-	p.announced = announcedState{stale: s.Stale(), export: export, numSyncs: p.numSyncs()}
+	p.announced = announcedState{stale: s.Stale(), export: export, numSyncs: p.numSyncs(), offset: prev.offset}
 	if p.engine.IsReplica() {
 		p.announced.numSyncs = -1 // forces the whole state to be sent after a promotion
 		return
@@ -70,6 +71,12 @@ func (p *protocol) notifyReplicas(s *cluster.State) {
 	if p.announced.stale != prev.stale || sendAll {
 		p.replicate(p.announced.stale.Ranges(), "STALE")
 	}
+	if sendAll {
+		if accepted := s.AcceptedImports(); accepted.Len() > 0 {
+			p.replicate(accepted.Ranges(), "TAKEN")
+		}
+		p.announced.offset = p.engine.Changes.Offsets().Stream
+	}
 }
 
 // replicate sends a CLUSTER SYNCSLOTS subcommand to the replicas. The caller must hold the gate.
@@ -87,7 +94,8 @@ func (p *protocol) replicate(ranges []layout.Range, words ...string) {
 // awaitReplicas waits until isDone returns true, and returns the final value of numAcked. The arguments of isDone
 // divide the online replicas into three groups:
 //
-//   - numAcked have acknowledged all writes made before the call to awaitReplicas.
+//   - numAcked have acknowledged all writes made before the call to awaitReplicas, and the migration state, which a
+//     snapshot does not hold.
 //   - numMissing have not acknowledged those writes yet.
 //   - numFailed have not acknowledged them either, and are marked FAIL.
 func (p *protocol) awaitReplicas(
@@ -101,7 +109,7 @@ func (p *protocol) awaitReplicas(
 		p.replicas.Each(func(r *master.Replica) {
 			switch offset := r.Acked.Load(); {
 			case offset < 0: // the replica has not loaded its snapshot
-			case offset >= to.Stream:
+			case offset >= max(to.Stream, p.announced.offset) && p.announced.numSyncs == p.numSyncs():
 				numAcked++
 			case p.hasFailed(r.Node):
 				numFailed++

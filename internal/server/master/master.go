@@ -66,6 +66,9 @@ type Master struct {
 
 	// Counts of full synchronizations, accepted partial resynchronizations and rejected partial resynchronizations.
 	FullSyncs, PartialSyncs, RejectedPartialSyncs int64
+	// StreamStarts counts how often a replica was given its first offset. Unlike FullSyncs, it grows only when a
+	// snapshot begins, so the replica receives whatever is replicated afterwards. It is never reset.
+	StreamStarts int64
 
 	syncSnapshot *persistence.BackgroundSave // the last BGSAVE that was started only for replicas
 	diskless     *disklessTransfer           // the running diskless transfer, or nil

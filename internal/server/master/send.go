@@ -126,6 +126,7 @@ func (r *Replica) UnexpectedReply(c *command.Ctx) {
 
 // fullResync sends a replica the replication ID and offset of its snapshot. The gate must be held exclusively.
 func (r *Replica) fullResync(id string, offset int64) {
+	r.master.StreamStarts++
 	r.State, r.snapshotOffset = snapshotRunning, offset
 	switch {
 	case !r.legacySync:

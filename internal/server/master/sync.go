@@ -62,6 +62,7 @@ func (m *Master) syncCommand(s *engine.Session, c *command.Ctx) {
 		}
 		if m.tryPartialResync(r, c, string(c.Args[1]), psyncOffset) {
 			m.PartialSyncs++
+			m.StreamStarts++
 			return
 		}
 		if !bytes.HasPrefix(c.Args[1], []byte("?")) {
