@@ -352,10 +352,11 @@ func compareKeys(t *testing.T, o *oracle, proto int, line []string) {
 	}
 }
 
+// isPatched matches the commands that Debian has patched in Redis 8.0 to report only the keys that the handler uses.
+// Vermilion reports those that Redis 8.8.0 does, and its ACL checks both; see Row.CheckedKeys.
+var isPatched = regexp.MustCompile(`(?i)^(georadius|xread)`).MatchString
+
 func TestOracleGetKeys(t *testing.T) {
-	// Debian has patched these commands of Redis 8.0 to report only the keys that the handler uses. Vermilion reports
-	// those that Redis 8.8.0 does, and its ACL checks both; see Row.CheckedKeys.
-	isPatched := regexp.MustCompile(`(?i)^(georadius|xread)`).MatchString
 	for _, server := range []string{oracletest.Redis8, oracletest.Redis88} {
 		t.Run(server, func(t *testing.T) {
 			o := startServer(t, oracletest.Need(t, server, "redis-server"))
@@ -384,6 +385,8 @@ func storesIntoOption(line []string) bool {
 func TestOracleGetKeysRandom(t *testing.T) {
 	o := startOracle(t)
 	o.do("HELLO", "3")
+	unpatched := startServer(t, oracletest.Need(t, oracletest.Redis88, "redis-server"))
+	unpatched.do("HELLO", "3")
 	vocabulary := []string{
 		"a", "b", "", "0", "1", "2", "3", "-1", "01", "+1", "1x", "store", "STOREDIST", "get", "by", "limit",
 		"keys", "KEYS", "auth", "AUTH2", "copy", "streams", "STREAMS", "count", "block", "group", "noack",
@@ -407,7 +410,11 @@ func TestOracleGetKeysRandom(t *testing.T) {
 			if seed != 0 && r.Search == SearchSort && storesIntoOption(line) {
 				continue // we may differ on purpose, see docs/reference/differences.md; the lines of seed 0 all agree
 			}
-			compareKeys(t, o, 3, line)
+			if isPatched(line[0]) {
+				compareKeys(t, unpatched, 3, line)
+			} else {
+				compareKeys(t, o, 3, line)
+			}
 		}
 	}
 	for _, r := range All() {
