@@ -222,6 +222,24 @@ func TestAtomicMigrationWithFaults(t *testing.T) {
 	})
 }
 
+// Both nodes name the cause if the target refuses a write for lack of memory.
+func TestFullTargetIsReported(t *testing.T) {
+	t.Parallel()
+	source, target := start(t, oracle.Ours(t)), start(t, oracle.Ours(t))
+	join(t, []*node{target, source}, nil)
+	source.c.Must(t, "DEBUG", "SLOTMIGRATION", "PREVENT-PAUSE", "1")
+	source.c.Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "15000", "15999", "NODE", target.id)
+	oracle.Eventually(t, "the copy has ended", func() bool { return source.state(t) == "waiting-to-pause" })
+	target.c.Must(t, "CONFIG", "SET", "maxmemory", "1")
+	source.c.Must(t, "SET", "a", "value") // in slot 15495
+	for _, n := range []*node{source, target} {
+		oracle.Eventually(t, "the migration ends", func() bool { return n.migrationResult(t) != "" })
+		if result := n.migrationResult(t); !strings.Contains(result, "OOM") {
+			t.Errorf("the result is %q", result)
+		}
+	}
+}
+
 // The same guarantees hold when the source or the target fails over.
 func TestAtomicMigrationWithFailover(t *testing.T) {
 	ours := oracle.Ours(t)

@@ -234,7 +234,7 @@ func TestAtomicMigrationInterrupted(t *testing.T) {
 	gone(successor)
 }
 
-// A snapshot has the keys of an import, but not the state of the migration. That must follow it, however late it begins.
+// A snapshot has the keys of an import, but not the migration state. That must follow it, however late it begins.
 func TestReplicaSyncsDuringImport(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
@@ -248,7 +248,7 @@ func TestReplicaSyncsDuringImport(t *testing.T) {
 	replica.c.Must(t, "CLUSTER", "MEET", "127.0.0.1", target.args[1], target.args[5])
 	oracle.AwaitClusterAgreement(t, servers([]*node{source, target, replica})...)
 	replica.c.Must(t, "CLUSTER", "REPLICATE", target.id)
-	oracle.Eventually(t, "the replica has loaded", func() bool { return replica.c.Info(t, "master_link_status") == "up" })
+	oracle.Eventually(t, "the link is up", func() bool { return replica.c.Info(t, "master_link_status") == "up" })
 	oracle.Eventually(t, "the replica hides the copy", func() bool {
 		return stored(t, replica) == 1 && size(t, []*node{replica}) == 0
 	})

@@ -124,7 +124,7 @@ func (s *Session) AfterCommand(c *command.Ctx) {
 			s.Roles.Master.link.Failed(c, s.lastRow)
 		}
 		if s.Roles.Importer != nil && (s.lastRow == nil || s.lastRow == SelectRow || s.importsData(s.lastRow)) {
-			s.Roles.Importer.Failed()
+			s.Roles.Importer.Failed(c.LastError)
 		}
 	}
 	if s.Settings.Replies != ReplyOn || s.Roles.Master != nil {

@@ -11,8 +11,8 @@ type Importer interface {
 	// Imports reports whether the session may write to a slot that the source still serves.
 	Imports(slot int) bool
 	// Failed is called when one of the session's commands has failed, which means that the imported keys differ from
-	// the source's.
-	Failed()
+	// the source's. errorText is the command's error reply.
+	Failed(errorText string)
 	// Refusal returns the error for the session's writes once the import cannot succeed, and otherwise "".
 	Refusal() string
 	// Leave is called when the session closes. It is called on the session's loop inside the gate, or with the gate

@@ -44,7 +44,13 @@ func (imp *Import) Imports(slot int) bool {
 }
 
 // Failed implements engine.Importer.
-func (imp *Import) Failed() { imp.invalidate(errBroken) }
+func (imp *Import) Failed(errorText string) {
+	if errorText == command.ErrOOM {
+		imp.invalidate(errTargetFull)
+	} else {
+		imp.invalidate(errBroken)
+	}
+}
 
 // Refusal implements engine.Importer.
 func (imp *Import) Refusal() string {
