@@ -141,7 +141,8 @@ func (l *Log) write(n int) {
 	data := l.buf[:n]
 	l.buf, l.spare = append(l.spare[:0], l.buf[n:]...), nil
 	l.inflight = n
-	file, size, torn := l.file, l.size, l.torn
+	file, size := l.file, l.size
+	torn := l.torn
 	l.mu.Unlock()
 	var nWritten int
 	var err, truncErr error
