@@ -314,7 +314,8 @@ var installAxe = sync.OnceValues(func() (string, error) {
 			return "", err
 		}
 	}
-	cmd := exec.Command("npm", "ci", "--omit=dev", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts")
+	cmd := exec.Command("npm", "ci", "--omit=dev", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts",
+		"--fetch-timeout=30000")
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)

@@ -72,7 +72,8 @@ func installModules(t *testing.T, folder string) string {
 	if err := os.CopyFS(dir, os.DirFS(folder)); err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(npm, "ci", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts")
+	cmd := exec.Command(npm, "ci", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts",
+		"--fetch-timeout=30000") // by default, npm waits five minutes for each stalled download
 	cmd.Dir = dir
 	if out, err := cmd.CombinedOutput(); err != nil {
 		oracletest.Missing(t, "npm cannot install the clients: %v\n%s", err, out)
