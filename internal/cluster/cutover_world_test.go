@@ -153,8 +153,15 @@ func (sv *server) setReplica(r *server, follows bool) {
 		sv.streams = slices.Delete(sv.streams, i, i+1)
 	case i < 0 && follows && sv.source == nil:
 		export, accepted := sv.replicated, sv.s.AcceptedImports()
+		sources := map[string]SlotSet{}
+		for _, o := range sv.s.NewOwners(&sv.s.stale) {
+			sources[o.Owner.ID] = o.Slots
+		}
 		wholeState := func(s *State) {
 			s.ReplicateExport(export)
+			for source, slots := range sources {
+				s.ReplicateImportSource(&slots, source)
+			}
 			if accepted.Len() > 0 {
 				s.ReplicateImport(&accepted)
 			}

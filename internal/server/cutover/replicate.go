@@ -72,6 +72,9 @@ func (p *protocol) notifyReplicas(s *cluster.State) {
 		p.replicate(p.announced.stale.Ranges(), "STALE")
 	}
 	if sendAll {
+		for _, o := range s.NewOwners(&p.announced.stale) { // the slots of all imports are stale
+			p.replicate(o.Slots.Ranges(), "FROM", o.Owner.ID)
+		}
 		if accepted := s.AcceptedImports(); accepted.Len() > 0 {
 			p.replicate(accepted.Ranges(), "TAKEN")
 		}
