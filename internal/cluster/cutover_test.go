@@ -149,6 +149,37 @@ func TestNewEpochsInPartition(t *testing.T) {
 	}
 }
 
+// The same holds for the epoch with which CLUSTER SETSLOT ends an import, whenever the partition begins.
+func TestSetSlotInPartition(t *testing.T) {
+	seeds(t, 10, func(seed uint64) {
+		for _, connectedFor := range []time.Duration{0, time.Second} {
+			mw := newMigrationWorld(newWorld(t, seed, 3, 1))
+			source, old, successor := mw.servers[0], mw.servers[1], mw.servers[4]
+			source.apply(func(s *State) { s.BumpEpoch() })
+			mw.Run(5 * time.Second)
+			req := SetSlotRequest{Action: SlotImporting, Slot: 100, Node: source.s.Self.ID}
+			setSlot := func(s *State) error { return s.SetSlot(req) }
+			if err := old.do(setSlot); err != nil {
+				t.Fatal(err)
+			}
+			req = SetSlotRequest{Action: SlotNode, Slot: 100, Node: old.s.Self.ID}
+			old.s.StampRequest(&req)
+			if connectedFor > 0 {
+				_ = old.do(setSlot) // reserves the epoch
+				mw.Run(connectedFor)
+			}
+			mw.Split(old.Node)
+			if err := old.do(setSlot); connectedFor > 0 && err != nil {
+				t.Fatal(err)
+			}
+			mw.until(time.Minute, func() bool { return successor.s.Self.Is(Master) })
+			if ours, theirs := old.s.Self.ConfigEpoch, successor.s.Self.ConfigEpoch; ours >= theirs {
+				t.Errorf("the old master has the epoch %d, its successor %d", ours, theirs)
+			}
+		}
+	})
+}
+
 // A restarted master follows its successor, even if the successor has exported and imported slots in the meantime.
 func TestFollowSuccessorAfterMigrations(t *testing.T) {
 	for _, allowMigration := range []bool{false, true} {

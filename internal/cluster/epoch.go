@@ -45,8 +45,17 @@ func (s *State) reserveEpoch(floor uint64) bool {
 	return informed >= s.quorum()
 }
 
-// forceNewEpoch gives this node a configuration epoch above all known epochs at once. It is for an operator's commands,
-// which must also work without a majority.
+// hasHighestEpoch reports whether this node has a configuration epoch, and knows of no epoch above it.
+func (s *State) hasHighestEpoch() bool {
+	highest := s.CurrentEpoch
+	for _, n := range s.nodes {
+		highest = max(highest, n.ConfigEpoch)
+	}
+	return s.Self.ConfigEpoch != 0 && s.Self.ConfigEpoch == highest
+}
+
+// forceNewEpoch gives this node a configuration epoch above all known epochs at once. It is for the commands with which
+// an operator overrules the lack of a majority.
 func (s *State) forceNewEpoch() {
 	s.CurrentEpoch++
 	s.Self.ConfigEpoch = s.CurrentEpoch

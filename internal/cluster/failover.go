@@ -306,12 +306,7 @@ func (s *State) mayBeReplaced() bool {
 // bumpEpoch gives this node the highest epoch without an election, and reports whether the epoch had to change. If two
 // nodes do this at the same time, resolveCollision separates their epochs.
 func (s *State) bumpEpoch() bool {
-	me := s.Self
-	highest := s.CurrentEpoch
-	for _, n := range s.nodes {
-		highest = max(highest, n.ConfigEpoch)
-	}
-	if me.ConfigEpoch != 0 && me.ConfigEpoch == highest {
+	if s.hasHighestEpoch() {
 		return false
 	}
 	s.forceNewEpoch()

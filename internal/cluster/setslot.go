@@ -17,9 +17,23 @@ type SetSlotRequest struct {
 	Slot    int
 	Node    string // node ID; unused for SlotStable
 	HasKeys bool   // whether this node has keys in the slot
+
+	// These fields describe the node when the request arrived; see StampRequest.
+	epoch        uint64
+	wasImporting bool
 }
 
-// CheckSlot returns the error that SetSlot would return, without changing anything.
+// StampRequest records the state in which a request has arrived, so that SetSlot can execute it after a wait.
+func (s *State) StampRequest(req *SetSlotRequest) {
+	req.epoch = s.CurrentEpoch
+	req.wasImporting = s.importing[req.Slot] != nil
+}
+
+// ErrEpochPending means that SetSlot cannot end an import yet. The caller may repeat the request; see tryNewEpoch.
+const ErrEpochPending = Refusal("Taking the slot needs a new epoch, which a majority of the masters has not " +
+	"confirmed. Try again outside a transaction, or force the epoch with CLUSTER BUMPEPOCH")
+
+// CheckSlot returns the error that SetSlot would return for an invalid request, without changing anything.
 func (s *State) CheckSlot(req SetSlotRequest) error {
 	_, err := s.validateSetSlot(req)
 	return err
@@ -48,6 +62,8 @@ func (s *State) validateSetSlot(req SetSlotRequest) (*Node, error) {
 		// A replica accepts MIGRATING and IMPORTING even if n appears to be a replica. The request comes from its
 		// master, which may already know that n has been promoted.
 		return nil, refuse("Target node is not a master")
+	case req.Action == SlotNode && n == s.Self && !mine && req.wasImporting && s.importing[req.Slot] == nil:
+		return nil, refuse("The import of hash slot %d has been canceled", req.Slot)
 	case req.Action == SlotNode && mine && n != s.Self && req.HasKeys:
 		return nil, refuse("Can't assign hashslot %d to a different node while I still hold keys for this hash slot.",
 			req.Slot)
@@ -69,6 +85,9 @@ func (s *State) SetSlot(req SetSlotRequest) error {
 		s.setImporting(req.Slot, n)
 		s.todo |= sync // otherwise, after a crash, the imported keys would be deleted as belonging to another node
 	case SlotNode:
+		if n == s.Self && s.importing[req.Slot] != nil && !s.outrankSource(req) {
+			return ErrEpochPending
+		}
 		s.setSlotOwner(req.Slot, n, req.HasKeys)
 	default:
 		s.setMigrating(req.Slot, nil)
@@ -77,6 +96,19 @@ func (s *State) SetSlot(req SetSlotRequest) error {
 	s.todo |= evaluate | save
 	s.finish()
 	return nil
+}
+
+// outrankSource tries to give this master an epoch with which its claim to an imported slot wins over that of the
+// former owner. It reports whether the master has such an epoch.
+func (s *State) outrankSource(req SetSlotRequest) bool {
+	if s.hasHighestEpoch() {
+		return true
+	}
+	if s.mayBeReplaced() || !s.tryNewEpoch(req.epoch) {
+		return false
+	}
+	s.log.Noticef("configEpoch updated after importing slot %d", req.Slot)
+	return true
 }
 
 // setSlotOwner implements CLUSTER SETSLOT NODE.
@@ -98,9 +130,6 @@ func (s *State) setSlotOwner(slot int, n *Node, hasKeys bool) {
 	}
 	s.setImporting(slot, nil)
 	if n == me { // only the master announces the new owner; its replicas just record it
-		if s.bumpEpoch() { // otherwise the former owner's claim would still win
-			s.log.Noticef("configEpoch updated after importing slot %d", slot)
-		}
 		s.broadcastPong(false)
 		s.todo |= sync // this node must not forget the slot in a crash, because the former owner will not take it back
 	}

@@ -71,10 +71,17 @@ func (ms *Membership) withSlots(fn command.Handler) engine.Handler {
 func (ms *Membership) durable(fn func(m *Node, c *command.Ctx)) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		ms.inCluster(fn)(s, c)
-		if m := ms.Node; m != nil && m.file.last() != nil {
-			done := s.Loop.DeferReply()
-			m.file.whenDurable(func() { done(nil) })
+		if ms.Node != nil {
+			ms.Node.holdReply(s)
 		}
+	}
+}
+
+// holdReply delays the reply to the current command until the changes that must survive a crash are on disk.
+func (m *Node) holdReply(s *engine.Session) {
+	if m.file.last() != nil {
+		done := s.Loop.DeferReply()
+		m.file.whenDurable(func() { done(nil) })
 	}
 }
 

@@ -51,8 +51,10 @@ type Membership struct {
 	OnChange func(s *cluster.State)
 }
 
-// Migrations is the subsystem for atomic slot migration. Its methods are called with the gate held.
+// Migrations is the subsystem for atomic slot migration. All methods but the first need the gate held.
 type Migrations interface {
+	// Exclusively calls f with the gate held exclusively, while no script runs. It fails only at shutdown.
+	Exclusively(f func(w *keyspace.Worker)) error
 	// IsMigrating reports whether a slot is being exported from or imported into this node.
 	IsMigrating(slot int) bool
 	// WriteInfo adds the subsystem's fields to CLUSTER INFO.

@@ -1,9 +1,13 @@
 package clusternode
 
 import (
+	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
 	"time"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/cluster"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
@@ -38,12 +42,9 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 			"CLUSTER MIGRATION CANCEL ends it", req.Slot))
 		return
 	}
+	m.Apply(c.W, func(state *cluster.State) { state.StampRequest(&req) })
 	if deadline < 0 || !c.MayBlock() || !ms.masterRole.AllAcceptSetSlot() {
-		ms.durable(func(m *Node, c *command.Ctx) {
-			if m.execute(c, func(state *cluster.State) error { return state.SetSlot(req) }) {
-				m.replicateSetSlot(c)
-			}
-		})(s, c)
+		m.applyThenReplicate(s, c, req)
 		return
 	}
 	var err error
@@ -53,9 +54,32 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 	}
 	m.replicateSetSlot(c)
 	ms.masterRole.WhenAcknowledged(s, c, deadline, func(answer func(reply []byte)) {
-		reply := m.applyAcknowledgedSetSlot(req)
-		m.file.whenDurable(func() { answer(reply) })
+		m.finishSetSlot(req, nil, answer)
 	})
+}
+
+// applyThenReplicate executes a request without waiting for the replicas. It blocks the session only if this node needs
+// a new epoch.
+func (m *Node) applyThenReplicate(s *engine.Session, c *command.Ctx, req cluster.SetSlotRequest) {
+	var err error
+	m.Apply(c.W, func(state *cluster.State) { err = state.SetSlot(req) })
+	if errors.Is(err, cluster.ErrEpochPending) && c.MayBlock() {
+		var argv [][]byte
+		for _, arg := range c.Args {
+			argv = append(argv, bytes.Clone(arg))
+		}
+		answer := s.AwaitReply(c)
+		go func() {
+			defer crash.Guard()
+			m.finishSetSlot(req, argv, answer)
+		}()
+		return
+	}
+	if !replyIfError(c, err) {
+		c.OK()
+		m.replicateSetSlot(c)
+	}
+	m.holdReply(s)
 }
 
 // parseSetSlot parses the arguments of CLUSTER SETSLOT. The returned deadline is for the replicas' acknowledgments, in
@@ -107,32 +131,18 @@ func (m *Node) replicateSetSlot(c *command.Ctx) {
 	c.W.LogTo = keyspace.ToAll
 }
 
-// applyAcknowledgedSetSlot applies a request that the replicas have acknowledged, and returns the reply. It runs on a
-// background goroutine.
-func (m *Node) applyAcknowledgedSetSlot(req cluster.SetSlotRequest) []byte {
-	ms := m.membership
-	err := error(nil)
-	done := false
-	for !done && err == nil {
-		gateErr := ms.engine.WithGate(func(w *keyspace.Worker) {
-			w.CloseGate()
-			defer w.OpenGate()
-			switch {
-			case ms.scripts.Running != nil: // the data must not change until the script ends, so retry later
-				return
-			case ms.engine.IsReplica(): // this node was demoted while it waited
-				err = errSetSlotOnReplica
-			default:
-				req.HasKeys = ms.space.SlotLen(req.Slot) != 0
-				m.Apply(w, func(s *cluster.State) { err = s.SetSlot(req) })
-			}
-			done = true
-		})
-		if gateErr != nil {
-			err = gateErr
-		} else if !done {
-			time.Sleep(time.Millisecond)
-		}
+// finishSetSlot applies the request of a blocked session, and answers when the result is on disk. It waits for a new
+// epoch up to the node timeout. argv is the command to replicate afterwards, or nil if the replicas already have it.
+func (m *Node) finishSetSlot(req cluster.SetSlotRequest, argv [][]byte, answer func(reply []byte)) {
+	m.mu.Lock()
+	deadline := time.Now().Add(time.Duration(m.state.NodeTimeout) * time.Millisecond)
+	m.mu.Unlock()
+	err := m.trySetSlot(req, argv)
+	// Each attempt stops all commands, so the attempts become rare if the other masters do not answer.
+	for pause := time.Millisecond; errors.Is(err, cluster.ErrEpochPending) && time.Now().Before(deadline); {
+		time.Sleep(pause)
+		pause = min(2*pause, 100*time.Millisecond)
+		err = m.trySetSlot(req, argv)
 	}
 	reply := resp.Writer{Proto: 2}
 	if err != nil {
@@ -140,5 +150,24 @@ func (m *Node) applyAcknowledgedSetSlot(req cluster.SetSlotRequest) []byte {
 	} else {
 		reply.OK()
 	}
-	return reply.Buf
+	m.file.whenDurable(func() { answer(reply.Buf) })
+}
+
+// trySetSlot makes one attempt for finishSetSlot.
+func (m *Node) trySetSlot(req cluster.SetSlotRequest, argv [][]byte) (err error) {
+	ms := m.membership
+	gateErr := ms.Migrations.Exclusively(func(w *keyspace.Worker) {
+		req.HasKeys = ms.space.SlotLen(req.Slot) != 0
+		m.Apply(w, func(s *cluster.State) {
+			if s.Self.Is(cluster.Replica) { // this node was demoted while it waited
+				err = errSetSlotOnReplica
+			} else {
+				err = s.SetSlot(req)
+			}
+		})
+		if err == nil && argv != nil && ms.masterRole.AllAcceptSetSlot() {
+			ms.engine.Changes.Replicate(-1, argv...)
+		}
+	})
+	return cmp.Or(gateErr, err)
 }

@@ -1,0 +1,42 @@
+package cluster
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"vermilion/test/oracle"
+)
+
+// A master with a replica ends an import only under an epoch that a majority knows, unless the operator forces one.
+func TestSetSlotNeedsMajority(t *testing.T) {
+	t.Parallel()
+	ours := oracle.Ours(t)
+	target, source, replica := start(t, ours), start(t, ours), start(t, ours)
+	join(t, []*node{target, source}, []*node{replica})
+	awaitReplica(t, target)
+	beginImport := func(slot string) {
+		oracle.Eventually(t, "the source knows the target's epoch", func() bool {
+			return source.nodesField(t, target, 6) == target.nodesField(t, target, 6)
+		})
+		source.run(t, "CLUSTER BUMPEPOCH")
+		oracle.Eventually(t, "the target knows the source's epoch", func() bool {
+			return target.nodesField(t, source, 6) == source.nodesField(t, source, 6)
+		})
+		target.c.Must(t, "CLUSTER", "SETSLOT", slot, "IMPORTING", source.id)
+	}
+
+	beginImport("16000")
+	target.c.Must(t, "CLUSTER", "SETSLOT", "16000", "NODE", target.id)
+	oracle.Eventually(t, "the replica knows the new owner", func() bool {
+		return slices.Contains(strings.Fields(string(replica.c.Must(t, "CLUSTER", "NODES").Text)), "16000")
+	})
+
+	beginImport("16001")
+	source.kill(t)
+	reply, err := target.c.Do("CLUSTER", "SETSLOT", "16001", "NODE", target.id)
+	if err != nil || !strings.Contains(string(reply.Text), "CLUSTER BUMPEPOCH") {
+		t.Fatalf("without a majority, the reply is %v, %v", reply, err)
+	}
+	target.run(t, "CLUSTER BUMPEPOCH|CLUSTER SETSLOT 16001 NODE "+target.id)
+}
