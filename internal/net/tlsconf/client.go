@@ -4,13 +4,14 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 )
 
 // Client holds the TLS options of a command-line tool, such as --tls and --sni. All files are PEM.
 type Client struct {
 	On        bool
-	SNI       string // the name sent to the server
+	SNI       string // the name sent to the server, which replaces the host name when that is verified
 	CACert    string
 	CACertDir string
 	Cert      string
@@ -27,7 +28,7 @@ type OptionError string
 
 func (e OptionError) Error() string { return string(e) }
 
-// Config reads the files and returns the TLS configuration. Any error is an OptionError.
+// Config reads the files and returns the TLS configuration for Secure. Any error is an OptionError.
 func (c *Client) Config() (*tls.Config, error) {
 	config := &tls.Config{ServerName: c.SNI, InsecureSkipVerify: true, DynamicRecordSizingDisabled: true}
 	verify := func(tls.ConnectionState) error { return nil }
@@ -36,7 +37,12 @@ func (c *Client) Config() (*tls.Config, error) {
 		if err != nil {
 			return nil, OptionError("Invalid CA Certificate File/Directory")
 		}
-		verify = verifyServer(authorities)
+		if authorities != nil {
+			verify = verifyServer(authorities)
+		} else {
+			// Anyone can get a certificate from a public CA, so its signature proves nothing without the host name.
+			config.InsecureSkipVerify = false
+		}
 	}
 	if c.Cert != "" || c.Key != "" {
 		key := c.Key
@@ -72,4 +78,13 @@ func (c *Client) Config() (*tls.Config, error) {
 		return verify(s)
 	}
 	return config, nil
+}
+
+// Secure returns the client side of a TLS connection over conn, which leads to host. The handshake has not begun.
+func Secure(conn net.Conn, config *tls.Config, host string) *tls.Conn {
+	if config.ServerName == "" {
+		config = config.Clone()
+		config.ServerName = host
+	}
+	return tls.Client(conn, config)
 }

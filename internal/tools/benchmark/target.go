@@ -93,7 +93,7 @@ func (o *options) connect(e endpoint) (net.Conn, error) {
 		return nil, cannotConnect(e, err)
 	}
 	if o.tls.On {
-		return o.tls.secure(nc)
+		return o.tls.secure(nc, e.host)
 	}
 	return nc, nil
 }

@@ -24,9 +24,9 @@ func (t *tlsOptions) prepare() (err error) {
 	return nil
 }
 
-// secure performs the TLS handshake on nc.
-func (t *tlsOptions) secure(nc net.Conn) (net.Conn, error) {
-	c := tls.Client(nc, t.config)
+// secure performs the TLS handshake on nc, which leads to host.
+func (t *tlsOptions) secure(nc net.Conn, host string) (net.Conn, error) {
+	c := tlsconf.Secure(nc, t.config, host)
 	// A server without TLS may treat the handshake as an incomplete command and never reply, so set a deadline.
 	nc.SetDeadline(time.Now().Add(handshakeTimeout))
 	defer nc.SetDeadline(time.Time{})

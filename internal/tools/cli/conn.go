@@ -86,7 +86,7 @@ func (c *CLI) dial(socket, host string, port int) (net.Conn, error) {
 	if err != nil || !c.opt.TLS.On {
 		return plain, err
 	}
-	secured, err := c.opt.TLS.client(plain)
+	secured, err := c.opt.TLS.client(plain, host)
 	if err != nil {
 		plain.Close()
 	}

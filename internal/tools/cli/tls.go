@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"crypto/tls"
 	"crypto/x509"
 	"errors"
 	"fmt"
@@ -16,17 +15,20 @@ type TLSOptions struct{ tlsconf.Client }
 // tlsError describes invalid TLS options, in redis-cli's wording.
 type tlsError = tlsconf.OptionError
 
-// client performs the TLS handshake on raw. Invalid options yield a tlsError.
-func (o *TLSOptions) client(raw net.Conn) (net.Conn, error) {
+// client performs the TLS handshake on raw, which leads to host. Invalid options yield a tlsError.
+func (o *TLSOptions) client(raw net.Conn, host string) (net.Conn, error) {
 	config, err := o.Config()
 	if err != nil {
 		return nil, err
 	}
-	secured := tls.Client(raw, config)
+	secured := tlsconf.Secure(raw, config, host)
 	if err := secured.Handshake(); err != nil {
 		var unknown x509.UnknownAuthorityError
 		if errors.As(err, &unknown) {
 			return nil, errors.New("SSL_connect failed: certificate verify failed")
+		}
+		if errors.As(err, new(x509.HostnameError)) {
+			return nil, fmt.Errorf("SSL_connect failed: %w (--sni sets the expected name)", err)
 		}
 		return nil, fmt.Errorf("SSL_connect failed: %w", err)
 	}

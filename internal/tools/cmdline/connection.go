@@ -17,6 +17,7 @@ func TLSFlags(f *pflag.FlagSet, prefix string, c *tlsconf.Client) {
 	f.StringVar(&c.CACertDir, prefix+"cacertdir", "", "verify the server with the CAs in `DIRECTORY`")
 	f.StringVar(&c.Cert, prefix+"cert", "", "present the client certificate in `FILE`")
 	f.StringVar(&c.Key, prefix+"key", "", "the `FILE` with the private key for --"+prefix+"cert")
+	f.StringVar(&c.SNI, prefix+"sni", "", "ask for the certificate of `NAME` (default: the host that is dialed)")
 	f.BoolVar(&c.Insecure, prefix+"insecure", false, "do not verify the server's certificate")
 }
 
@@ -64,10 +65,6 @@ func ApplyTLS(options tlsconf.Client, servers ...*remote.Server) (err error) {
 		used = true
 		if s.TLSConfig, err = options.Config(); err != nil {
 			return err
-		}
-		// Anyone can get a certificate from a public CA, so its signature proves nothing without the host name.
-		if !options.Insecure && options.CACert == "" && options.CACertDir == "" {
-			s.TLSConfig.InsecureSkipVerify = false
 		}
 	}
 	if given && !used {

@@ -14,7 +14,7 @@ import (
 )
 
 func TestSystemCAsRequireHostName(t *testing.T) {
-	server := httptest.NewTLSServer(nil) // its certificate names 127.0.0.1, but not localhost
+	server := httptest.NewTLSServer(nil) // its certificate names 127.0.0.1 and example.com, but not localhost
 	defer server.Close()
 	_, port, _ := net.SplitHostPort(server.Listener.Addr().String())
 	ca := filepath.Join(t.TempDir(), "ca.crt")
@@ -30,6 +30,8 @@ func TestSystemCAsRequireHostName(t *testing.T) {
 	}{
 		{tlsconf.Client{}, "127.0.0.1", true},
 		{tlsconf.Client{}, "localhost", false},
+		{tlsconf.Client{SNI: "example.com"}, "localhost", true},
+		{tlsconf.Client{SNI: "example.org"}, "127.0.0.1", false},
 		{tlsconf.Client{CACert: ca}, "localhost", true},
 		{tlsconf.Client{Insecure: true}, "localhost", true},
 	} {

@@ -1,7 +1,6 @@
 package pod
 
 import (
-	"crypto/tls"
 	"fmt"
 	"net"
 	"slices"
@@ -88,7 +87,8 @@ func (c *client) dial(addr string) (net.Conn, error) {
 		conn.Close()
 		return nil, err
 	}
-	return tls.Client(conn, config), nil
+	host, _, _ := net.SplitHostPort(addr) // cannot fail after a successful dial
+	return tlsconf.Secure(conn, config, host), nil
 }
 
 // fields are the names and values in a reply.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"vermilion/internal/net/resp"
+	"vermilion/internal/net/tlsconf"
 )
 
 const defaultPort = "6379"
@@ -127,9 +128,7 @@ func (s *Server) Connect(host string) (net.Conn, error) {
 		return raw, err
 	}
 	name, _, _ := net.SplitHostPort(host) // cannot fail after a successful dial
-	config := s.TLSConfig.Clone()
-	config.ServerName = name
-	return tls.Client(raw, config), nil
+	return tlsconf.Secure(raw, s.TLSConfig, name), nil
 }
 
 // DialSentinel connects to a Sentinel. Unless the Sentinels have their own login, it first tries without credentials,
