@@ -177,6 +177,9 @@ type world struct {
 	first    int     // number of the first record in ends
 	safe     int     // records that must survive a machine crash
 	kept     int     // records that must survive a process kill
+	// logged is the most records that a recovery may find. Until a log has been opened, which syncs the files, a crash
+	// can undo a truncation and bring back records that an earlier recovery did not see.
+	logged int
 }
 
 func newWorld(t *testing.T, seed uint64) *world {
@@ -325,8 +328,9 @@ func (w *world) recover(minRecords int) {
 	if outcome == aof.Failed || outcome == aof.OpenError || err != nil {
 		w.fail("recovery failed: outcome %d, %v", outcome, err)
 	}
-	if state < minRecords || state > w.records {
-		w.fail("recovered %d records; %d were safe and %d logged", state, minRecords, w.records)
+	w.logged = max(w.logged, w.records)
+	if state < minRecords || state > w.logged {
+		w.fail("recovered %d records; %d were safe and %d logged", state, minRecords, w.logged)
 	}
 	w.records, w.safe, w.kept = state, min(w.safe, state), state
 }
@@ -351,7 +355,7 @@ func (w *world) open() bool {
 		return false
 	}
 	w.fs.FailRandomly(0, nil)
-	w.safe = w.records
+	w.safe, w.logged = w.records, w.records
 	return true
 }
 
