@@ -300,9 +300,14 @@ func (s *State) releaseExported() {
 }
 
 // claims returns the slots that this node's messages attribute to the master n. Slots that are being exported are left
-// out.
+// out. So are those that this replica's master may not have taken, for which the voters would deny an election.
 func (s *State) claims(n *Node) SlotSet {
 	slots := n.Slots
+	if n == s.Self.Master {
+		for slot := range s.importing {
+			slots.Remove(slot)
+		}
+	}
 	if s.export != nil {
 		slots.RemoveAll(&s.export.Slots)
 	}
@@ -312,9 +317,9 @@ func (s *State) claims(n *Node) SlotSet {
 // claimWins reports whether a claim with the given epoch takes a slot from its current owner. Normally the claim's
 // epoch must exceed the owner's. For a slot that this shard is exporting, it only has to exceed the epoch at which the
 // export began.
-func (s *State) claimWins(slot int, epoch uint64) bool {
+func (s *State) claimWins(claimant *Node, slot int, epoch uint64) bool {
 	exported := s.export != nil && s.export.Slots.Has(slot) && epoch > s.export.Epoch
-	return exported || s.slots[slot].ConfigEpoch < epoch
+	return exported || (s.slots[slot].ConfigEpoch < epoch && !s.predatesRelease(claimant, slot, epoch))
 }
 
 // isSuccessor reports whether n has been elected to replace this node or its master.

@@ -164,10 +164,7 @@ func TestSetSlotInPartition(t *testing.T) {
 			}
 			req = SetSlotRequest{Action: SlotNode, Slot: 100, Node: old.s.Self.ID}
 			old.s.StampRequest(&req)
-			if connectedFor > 0 {
-				_ = old.do(setSlot) // reserves the epoch
-				mw.Run(connectedFor)
-			}
+			mw.Run(connectedFor)
 			mw.Split(old.Node)
 			if err := old.do(setSlot); connectedFor > 0 && err != nil {
 				t.Fatal(err)

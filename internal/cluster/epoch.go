@@ -16,16 +16,24 @@ func (s *State) tryNewEpoch(floor uint64) bool {
 	if !s.reserveEpoch(floor) {
 		return false
 	}
-	s.Self.ConfigEpoch = s.reservedEpoch
-	s.todo |= save | sync
-	s.log.Noticef("New configEpoch set to %d", s.Self.ConfigEpoch)
+	s.setConfigEpoch(s.reservedEpoch)
 	return true
+}
+
+func (s *State) setConfigEpoch(epoch uint64) {
+	s.Self.ConfigEpoch = epoch
+	s.todo |= save | sync
+	s.log.Noticef("New configEpoch set to %d", epoch)
+}
+
+// hasReservation reports whether s.reservedEpoch is above the configuration epochs of all nodes.
+func (s *State) hasReservation() bool {
+	return !slices.ContainsFunc(s.nodes, func(n *Node) bool { return n.ConfigEpoch >= s.reservedEpoch })
 }
 
 // reserveEpoch is the first step of tryNewEpoch. It reports whether s.reservedEpoch may be used.
 func (s *State) reserveEpoch(floor uint64) bool {
-	isOutranked := slices.ContainsFunc(s.nodes, func(n *Node) bool { return n.ConfigEpoch >= s.reservedEpoch })
-	if isOutranked || s.reservedEpoch <= floor {
+	if !s.hasReservation() || s.reservedEpoch <= floor {
 		s.CurrentEpoch++
 		s.reservedEpoch = s.CurrentEpoch
 	}
@@ -58,9 +66,7 @@ func (s *State) hasHighestEpoch() bool {
 // an operator overrules the lack of a majority.
 func (s *State) forceNewEpoch() {
 	s.CurrentEpoch++
-	s.Self.ConfigEpoch = s.CurrentEpoch
-	s.todo |= save | sync
-	s.log.Noticef("New configEpoch set to %d", s.Self.ConfigEpoch)
+	s.setConfigEpoch(s.CurrentEpoch)
 }
 
 // resolveCollision handles two masters with the same epoch. Only the master with the smaller ID takes a new epoch. It

@@ -285,6 +285,7 @@ func (s *State) takeOver() {
 			s.assignSlot(me, slot)
 		}
 	}
+	s.confirmImports(&me.Slots)
 	s.evaluate()
 	s.todo |= save | sync
 	s.broadcastPong(false)
@@ -309,7 +310,11 @@ func (s *State) bumpEpoch() bool {
 	if s.hasHighestEpoch() {
 		return false
 	}
-	s.forceNewEpoch()
+	if s.hasReservation() && s.reservedEpoch == s.CurrentEpoch {
+		s.setConfigEpoch(s.reservedEpoch)
+	} else {
+		s.forceNewEpoch()
+	}
 	return true
 }
 

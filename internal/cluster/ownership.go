@@ -150,7 +150,7 @@ func (s *State) applyClaim(claimant *Node, epoch uint64, slots *SlotSet) {
 		}
 		claimed++
 		// While this node imports a slot, only CLUSTER SETSLOT changes its owner.
-		if s.importing[slot] != nil || (!s.isUnclaimed(slot) && !s.claimWins(slot, epoch)) {
+		if s.importing[slot] != nil || (!s.isUnclaimed(slot) && !s.claimWins(claimant, slot, epoch)) {
 			continue
 		}
 		if owner == me {

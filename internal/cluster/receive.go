@@ -346,6 +346,11 @@ func (s *State) compareSlots(sender *Node, m *Message) {
 	if primary == nil {
 		return
 	}
+	if sender == s.Self.Master {
+		s.confirmImports(&m.Slots)
+	} else if sender.Is(Master) {
+		s.noteRelease(sender, m)
+	}
 	reclaims := s.unclaimed != SlotSet{} && s.unclaimed.Overlaps(&m.Slots)
 	if primary.Slots == m.Slots && !reclaims {
 		return

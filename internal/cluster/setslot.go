@@ -17,21 +17,25 @@ type SetSlotRequest struct {
 	Slot    int
 	Node    string // node ID; unused for SlotStable
 	HasKeys bool   // whether this node has keys in the slot
+	// Tentative means that a master replicates the request before it applies it, and so may never apply it.
+	Tentative bool
 
 	// These fields describe the node when the request arrived; see StampRequest.
-	epoch        uint64
+	epochFloor   uint64
 	wasImporting bool
 }
 
 // StampRequest records the state in which a request has arrived, so that SetSlot can execute it after a wait.
 func (s *State) StampRequest(req *SetSlotRequest) {
-	req.epoch = s.CurrentEpoch
+	// A reservation of the current epoch remains valid. Otherwise a client that retries would raise the epoch each
+	// time, and so defeat the elections of other shards.
+	req.epochFloor = max(s.CurrentEpoch, 1) - 1
 	req.wasImporting = s.importing[req.Slot] != nil
 }
 
 // ErrEpochPending means that SetSlot cannot end an import yet. The caller may repeat the request; see tryNewEpoch.
 const ErrEpochPending = Refusal("Taking the slot needs a new epoch, which a majority of the masters has not " +
-	"confirmed. Try again outside a transaction, or force the epoch with CLUSTER BUMPEPOCH")
+	"confirmed. Try again, or force the epoch with CLUSTER BUMPEPOCH")
 
 // CheckSlot returns the error that SetSlot would return for an invalid request, without changing anything.
 func (s *State) CheckSlot(req SetSlotRequest) error {
@@ -83,12 +87,15 @@ func (s *State) SetSlot(req SetSlotRequest) error {
 		s.todo |= sync // otherwise, after a crash, migrated keys would be reported as missing
 	case SlotImporting:
 		s.setImporting(req.Slot, n)
+		if len(s.Self.Replicas) != 0 && !s.hasHighestEpoch() {
+			s.reserveEpoch(req.epochFloor) // the masters answer while the keys move
+		}
 		s.todo |= sync // otherwise, after a crash, the imported keys would be deleted as belonging to another node
 	case SlotNode:
 		if n == s.Self && s.importing[req.Slot] != nil && !s.outrankSource(req) {
 			return ErrEpochPending
 		}
-		s.setSlotOwner(req.Slot, n, req.HasKeys)
+		s.setSlotOwner(req, n)
 	default:
 		s.setMigrating(req.Slot, nil)
 		s.setImporting(req.Slot, nil)
@@ -104,7 +111,7 @@ func (s *State) outrankSource(req SetSlotRequest) bool {
 	if s.hasHighestEpoch() {
 		return true
 	}
-	if s.mayBeReplaced() || !s.tryNewEpoch(req.epoch) {
+	if s.mayBeReplaced() || !s.tryNewEpoch(req.epochFloor) {
 		return false
 	}
 	s.log.Noticef("configEpoch updated after importing slot %d", req.Slot)
@@ -112,9 +119,10 @@ func (s *State) outrankSource(req SetSlotRequest) bool {
 }
 
 // setSlotOwner implements CLUSTER SETSLOT NODE.
-func (s *State) setSlotOwner(slot int, n *Node, hasKeys bool) {
+func (s *State) setSlotOwner(req SetSlotRequest, n *Node) {
+	slot := req.Slot
 	me, primary := s.Self, s.Self.primary()
-	if !hasKeys {
+	if !req.HasKeys {
 		s.setMigrating(slot, nil)
 	}
 	wasOurs := s.slots[slot] == primary && primary != nil
@@ -128,7 +136,10 @@ func (s *State) setSlotOwner(slot int, n *Node, hasKeys bool) {
 	if n != primary || s.importing[slot] == nil {
 		return
 	}
-	s.setImporting(slot, nil)
+	if req.Tentative && n != me {
+		return // until confirmImports, only the open import keeps the source's claim from winning here
+	}
+	s.endImport(slot)
 	if n == me { // only the master announces the new owner; its replicas just record it
 		s.broadcastPong(false)
 		s.todo |= sync // this node must not forget the slot in a crash, because the former owner will not take it back

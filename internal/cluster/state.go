@@ -68,7 +68,8 @@ type State struct {
 	exportPhase ExportPhase
 	exportSince int64 // when the outcome of the export became unknown
 	imports     []*pendingImport
-	imported    map[string]SlotSet // slots imported since startup, by the ID of their source shard
+	releases    map[string]*release // by the ID of the source shard
+	imported    map[string]SlotSet  // slots imported since startup, by the ID of their source shard
 
 	hasOwnIP bool // a connection has revealed this node's IP address since it started
 

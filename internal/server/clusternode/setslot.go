@@ -42,9 +42,10 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 			"CLUSTER MIGRATION CANCEL ends it", req.Slot))
 		return
 	}
+	req.Tentative = deadline >= 0
 	m.Apply(c.W, func(state *cluster.State) { state.StampRequest(&req) })
 	if deadline < 0 || !c.MayBlock() || !ms.masterRole.AllAcceptSetSlot() {
-		m.applyThenReplicate(s, c, req)
+		m.applyThenReplicate(s, c, pendingSetSlot{req: req, deadline: deadline})
 		return
 	}
 	var err error
@@ -54,25 +55,31 @@ func (ms *Membership) setSlot(s *engine.Session, c *command.Ctx) {
 	}
 	m.replicateSetSlot(c)
 	ms.masterRole.WhenAcknowledged(s, c, deadline, func(answer func(reply []byte)) {
-		m.finishSetSlot(req, nil, answer)
+		m.finishSetSlot(pendingSetSlot{req: req, deadline: deadline}, answer)
 	})
+}
+
+// pendingSetSlot is a request whose session may have to wait.
+type pendingSetSlot struct {
+	req      cluster.SetSlotRequest
+	deadline int64 // see parseSetSlot
+	// These fields are nil if the replicas already have the command, which can then no longer be canceled.
+	argv    [][]byte
+	blocked *engine.Blocked
 }
 
 // applyThenReplicate executes a request without waiting for the replicas. It blocks the session only if this node needs
 // a new epoch.
-func (m *Node) applyThenReplicate(s *engine.Session, c *command.Ctx, req cluster.SetSlotRequest) {
+func (m *Node) applyThenReplicate(s *engine.Session, c *command.Ctx, p pendingSetSlot) {
 	var err error
-	m.Apply(c.W, func(state *cluster.State) { err = state.SetSlot(req) })
+	m.Apply(c.W, func(state *cluster.State) { err = state.SetSlot(p.req) })
 	if errors.Is(err, cluster.ErrEpochPending) && c.MayBlock() {
-		var argv [][]byte
 		for _, arg := range c.Args {
-			argv = append(argv, bytes.Clone(arg))
+			p.argv = append(p.argv, bytes.Clone(arg))
 		}
 		answer := s.AwaitReply(c)
-		go func() {
-			defer crash.Guard()
-			m.finishSetSlot(req, argv, answer)
-		}()
+		p.blocked = s.Blocked
+		go crash.Guarded(func() { m.finishSetSlot(p, answer) })()
 		return
 	}
 	if !replyIfError(c, err) {
@@ -132,17 +139,18 @@ func (m *Node) replicateSetSlot(c *command.Ctx) {
 }
 
 // finishSetSlot applies the request of a blocked session, and answers when the result is on disk. It waits for a new
-// epoch up to the node timeout. argv is the command to replicate afterwards, or nil if the replicas already have it.
-func (m *Node) finishSetSlot(req cluster.SetSlotRequest, argv [][]byte, answer func(reply []byte)) {
+// epoch up to the node timeout or the request's deadline.
+func (m *Node) finishSetSlot(p pendingSetSlot, answer func(reply []byte)) {
 	m.mu.Lock()
-	deadline := time.Now().Add(time.Duration(m.state.NodeTimeout) * time.Millisecond)
+	deadline := time.Now().UnixMilli() + m.state.NodeTimeout
 	m.mu.Unlock()
-	err := m.trySetSlot(req, argv)
-	// Each attempt stops all commands, so the attempts become rare if the other masters do not answer.
-	for pause := time.Millisecond; errors.Is(err, cluster.ErrEpochPending) && time.Now().Before(deadline); {
-		time.Sleep(pause)
-		pause = min(2*pause, 100*time.Millisecond)
-		err = m.trySetSlot(req, argv)
+	if p.deadline > 0 {
+		deadline = min(deadline, p.deadline)
+	}
+	err := m.trySetSlot(p)
+	for errors.Is(err, cluster.ErrEpochPending) && time.Now().UnixMilli() < deadline {
+		time.Sleep(2 * time.Millisecond)
+		err = m.trySetSlot(p)
 	}
 	reply := resp.Writer{Proto: 2}
 	if err != nil {
@@ -154,19 +162,22 @@ func (m *Node) finishSetSlot(req cluster.SetSlotRequest, argv [][]byte, answer f
 }
 
 // trySetSlot makes one attempt for finishSetSlot.
-func (m *Node) trySetSlot(req cluster.SetSlotRequest, argv [][]byte) (err error) {
+func (m *Node) trySetSlot(p pendingSetSlot) (err error) {
 	ms := m.membership
 	gateErr := ms.Migrations.Exclusively(func(w *keyspace.Worker) {
-		req.HasKeys = ms.space.SlotLen(req.Slot) != 0
+		if p.blocked != nil && p.blocked.Done.Load() { // the client has left or was unblocked
+			return
+		}
+		p.req.HasKeys = ms.space.SlotLen(p.req.Slot) != 0
 		m.Apply(w, func(s *cluster.State) {
 			if s.Self.Is(cluster.Replica) { // this node was demoted while it waited
 				err = errSetSlotOnReplica
 			} else {
-				err = s.SetSlot(req)
+				err = s.SetSlot(p.req)
 			}
 		})
-		if err == nil && argv != nil && ms.masterRole.AllAcceptSetSlot() {
-			ms.engine.Changes.Replicate(-1, argv...)
+		if err == nil && p.argv != nil && ms.masterRole.AllAcceptSetSlot() {
+			ms.engine.Changes.Replicate(-1, p.argv...)
 		}
 	})
 	return cmp.Or(gateErr, err)

@@ -78,17 +78,34 @@ func (p *protocol) notifyReplicas(s *cluster.State) {
 		if accepted := s.AcceptedImports(); accepted.Len() > 0 {
 			p.replicate(accepted.Ranges(), "TAKEN")
 		}
+		p.replicateOpenSlots(s.Layout())
 		p.announced.offset = p.engine.Changes.Offsets().Stream
+	}
+}
+
+// replicateOpenSlots repeats the commands that began the key-by-key migrations. A replica that has missed them would
+// delete the imported keys when it is promoted.
+func (p *protocol) replicateOpenSlots(l *layout.Layout) {
+	if !p.replicas.AllAcceptSetSlot() {
+		return
+	}
+	for action, open := range map[string]map[int]*layout.Node{"IMPORTING": l.Importing, "MIGRATING": l.Migrating} {
+		for slot, peer := range open {
+			p.replicateCommand("CLUSTER", "SETSLOT", strconv.Itoa(slot), action, peer.ID)
+		}
 	}
 }
 
 // replicate sends a CLUSTER SYNCSLOTS subcommand to the replicas. The caller must hold the gate.
 func (p *protocol) replicate(ranges []layout.Range, words ...string) {
-	if !p.replicas.AllVermilion() {
-		return
+	if p.replicas.AllVermilion() {
+		p.replicateCommand(slotmigration.SyncSlotsCommand(ranges, words...)...)
 	}
+}
+
+func (p *protocol) replicateCommand(words ...string) {
 	var argv [][]byte
-	for _, word := range slotmigration.SyncSlotsCommand(ranges, words...) {
+	for _, word := range words {
 		argv = append(argv, []byte(word))
 	}
 	p.engine.Changes.Replicate(-1, argv...)

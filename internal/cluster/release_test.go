@@ -1,0 +1,88 @@
+package cluster
+
+import (
+	"testing"
+	"time"
+)
+
+const movedSlot = 100 // belongs to the first master
+
+func (m *machine) setSlot(action SlotAction, peer *machine, tentative bool) error {
+	req := SetSlotRequest{Action: action, Slot: movedSlot, Node: peer.s.Self.ID, Tentative: tentative}
+	m.s.StampRequest(&req)
+	return m.do(func(s *State) error { return s.SetSlot(req) })
+}
+
+func (m *machine) forceNewEpoch() {
+	m.must(m.do(func(s *State) error { s.forceNewEpoch(); return nil }))
+}
+
+func (w *world) wantOwner(owner *machine, observers ...*machine) {
+	w.t.Helper()
+	for _, m := range observers {
+		if got := m.s.Owner(movedSlot); got.ID != owner.s.Self.ID || m.s.Importing(movedSlot) != nil {
+			w.t.Fatalf("%s sees the owner %s, want %s and no import", m.s.Self, got, owner.s.Self)
+		}
+	}
+}
+
+func TestSourceOutranksTargetBeforeRelease(t *testing.T) {
+	w := newWorld(t, 1, 3, 0)
+	w.collide = true
+	source, target := w.nodes[0], w.nodes[1]
+	target.must(target.setSlot(SlotImporting, source, false))
+	target.must(target.setSlot(SlotNode, target, false))
+	for range 2 {
+		source.forceNewEpoch()
+	}
+	w.Run(5 * time.Second)
+	w.wantOwner(target, target)
+	source.must(source.setSlot(SlotNode, target, false))
+	w.Run(10 * time.Second)
+	w.wantOwner(target, w.nodes...)
+
+	// After the release, a new claim counts.
+	source.must(source.setSlot(SlotNode, source, false))
+	source.forceNewEpoch()
+	w.Run(10 * time.Second)
+	w.wantOwner(source, w.nodes...)
+}
+
+// The slot stays with its keys, whether or not the master applies the request that its replica has received.
+func TestTentativeSetSlot(t *testing.T) {
+	for _, isApplied := range []bool{false, true} {
+		w := newWorld(t, 1, 3, 1)
+		source, target, replica := w.nodes[0], w.nodes[1], w.nodes[4]
+		source.forceNewEpoch()
+		w.Run(5 * time.Second)
+		target.must(target.setSlot(SlotImporting, source, false))
+		replica.must(replica.setSlot(SlotImporting, source, false))
+		replica.must(replica.setSlot(SlotNode, target, true))
+		w.Run(5 * time.Second)
+		if isApplied {
+			target.must(target.setSlot(SlotNode, target, true))
+			w.Run(time.Second)
+			w.wantOwner(target, replica, source)
+		}
+		target.crash()
+		w.Run(time.Minute)
+		w.wantOwner(replica, replica, source)
+	}
+}
+
+func TestRepeatedSetSlotReservesOneEpoch(t *testing.T) {
+	w := newWorld(t, 1, 3, 1)
+	source, target := w.nodes[0], w.nodes[1]
+	before := target.s.CurrentEpoch
+	for range 10 {
+		target.must(target.setSlot(SlotImporting, source, false))
+		if err := target.setSlot(SlotNode, target, false); err != ErrEpochPending {
+			t.Fatalf("before any master has answered: %v", err)
+		}
+	}
+	w.Run(time.Second)
+	target.must(target.setSlot(SlotNode, target, false))
+	if got := target.s.CurrentEpoch; got != before+1 {
+		t.Errorf("the epoch has risen from %d to %d", before, got)
+	}
+}
