@@ -149,8 +149,10 @@ func (s *State) applyClaim(claimant *Node, epoch uint64, slots *SlotSet) {
 			continue
 		}
 		claimed++
-		// While this node imports a slot, only CLUSTER SETSLOT changes its owner.
-		if s.importing[slot] != nil || (!s.isUnclaimed(slot) && !s.claimWins(claimant, slot, epoch)) {
+		// While this node imports a slot, only CLUSTER SETSLOT and a failover of the source change its owner.
+		source := s.importing[slot]
+		isPinned := source != nil && (source != claimant || owner == primary)
+		if isPinned || (!s.isUnclaimed(slot) && !s.claimWins(claimant, slot, epoch)) {
 			continue
 		}
 		if owner == me {

@@ -86,3 +86,15 @@ func TestRepeatedSetSlotReservesOneEpoch(t *testing.T) {
 		t.Errorf("the epoch has risen from %d to %d", before, got)
 	}
 }
+
+// The target would otherwise be left with a slot that has no working owner, and stop serving.
+func TestSourceFailsOverDuringImport(t *testing.T) {
+	w := newWorld(t, 1, 3, 1)
+	source, target, successor := w.nodes[0], w.nodes[1], w.nodes[3]
+	target.must(target.setSlot(SlotImporting, source, false))
+	source.crash()
+	w.Run(time.Minute)
+	if owner := target.s.Owner(movedSlot); owner.ID != successor.s.Self.ID || target.s.down {
+		t.Errorf("the target sees the owner %s; down: %t", owner, target.s.down)
+	}
+}
