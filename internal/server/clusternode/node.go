@@ -541,6 +541,11 @@ func (m *Node) setRole(w *keyspace.Worker, n *cluster.Node) {
 		ms.replicaRole.Promote(w)
 	case n != nil && n.IP != "" && ms.engine.Role().Master != m.address(n):
 		ms.replicaRole.SetMaster(w, m.address(n), n.Shard() == m.shardID)
+		if m.joined && n.Shard() != m.shardID {
+			ms.replicaRole.MarkShardChanged()
+		}
+	case n != nil && n.Is(cluster.Replica):
+		return // the master may have moved to another shard, but this node's data has not
 	}
 	m.shardID = m.state.Self.Shard()
 }

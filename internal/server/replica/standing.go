@@ -17,7 +17,7 @@ type standing struct {
 	confirmed bool
 	// confirmedBy is the master that did so last. It is zero for a former master, which its replicas have confirmed.
 	confirmedBy config.Master
-	// outdated is set if the master has shown that the data is of no use to its shard.
+	// outdated is set if the master or the cluster has shown that the data is of no use to the master's shard.
 	outdated bool
 	// masterSeen is when the master last said that it is starting, or when this server became a replica.
 	masterSeen time.Time
@@ -97,7 +97,7 @@ func (rp *Replicator) Candidacy(now time.Time) Candidacy {
 	obstacle := rp.promotionObstacle()
 	c := Candidacy{DataAge: (now.Unix() - rp.staleSince()) * 1000, Unfit: obstacle != noObstacle}
 	// Unconfirmed data may be the best that is left, so the other replicas must be able to compare theirs with it.
-	if known && (!c.Unfit || obstacle == obstacleUnconfirmed) {
+	if known && !rp.standing.outdated && (!c.Unfit || obstacle == obstacleUnconfirmed) {
 		c.Offset = offset
 	}
 	return c
@@ -184,6 +184,14 @@ func (rp *Replicator) markReassigned() {
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
 	rp.standing.reassigned = true
+}
+
+// MarkShardChanged records that the cluster has moved this replica to another shard. Until it has synchronized, its
+// promotion would replace that shard's data with the old shard's. The gate must be held exclusively.
+func (rp *Replicator) MarkShardChanged() {
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
+	rp.standing.outdated = true
 }
 
 // logObstacle explains, once, why a replica that has no link would not be promoted. The caller must hold the gate.
