@@ -61,3 +61,17 @@ func TestDemotionArrivesBeforePromotion(t *testing.T) {
 		t.Error("the other replica does not follow the new master")
 	}
 }
+
+// A replica of a replica cannot be elected, so it moves up even if no slot changes its owner.
+func TestSubReplicaFollowsGrandmaster(t *testing.T) {
+	w := newWorld(t, 1, 3, 1)
+	other, master, replica := w.nodes[0], w.nodes[1], w.nodes[4]
+	master.must(master.do(func(s *State) error {
+		s.FlushSlots()
+		return s.Replicate(other.s.Self.ID, false)
+	}))
+	w.Run(10 * time.Second)
+	if replica.source != other {
+		t.Errorf("the replica follows %s", replica.s.Self.Master)
+	}
+}

@@ -165,10 +165,6 @@ func (s *State) applyClaim(claimant *Node, epoch uint64, slots *SlotSet) {
 		s.assignSlot(claimant, slot)
 		s.todo |= save | evaluate
 	}
-	grandmaster := (*Node)(nil)
-	if me.Master != nil {
-		grandmaster = me.Master.Master
-	}
 	var successor *Node
 	if lostByShard > 0 {
 		successor = s.successor()
@@ -188,16 +184,28 @@ func (s *State) applyClaim(claimant *Node, epoch uint64, slots *SlotSet) {
 		s.log.Noticef("Configuration change detected. Reconfiguring myself as a replica of %s", claimant)
 		s.follow(claimant)
 		s.todo |= save | evaluate
-	case grandmaster != nil && grandmaster != me:
-		// This node's master is itself a replica, so follow that node's master. The case excludes grandmaster == me,
-		// which occurs briefly after a TAKEOVER, when two nodes appear to replicate each other.
-		s.log.Noticef("I'm a sub-replica! Reconfiguring myself as a replica of grandmaster %s", grandmaster)
-		s.follow(grandmaster)
-		s.todo |= save | evaluate
+	case s.grandmaster() != nil:
+		s.followGrandmaster()
 	default:
 		s.lostSlots = append(s.lostSlots, lost...)
 		for _, slot := range lost {
 			s.stale.Add(slot)
 		}
 	}
+}
+
+// grandmaster returns the master of this node's master, or nil. It never returns this node, although two nodes briefly
+// appear to replicate each other after a TAKEOVER.
+func (s *State) grandmaster() *Node {
+	if master := s.Self.Master; master != nil && master.Master != s.Self {
+		return master.Master
+	}
+	return nil
+}
+
+func (s *State) followGrandmaster() {
+	n := s.grandmaster()
+	s.log.Noticef("I'm a sub-replica! Reconfiguring myself as a replica of grandmaster %s", n)
+	s.follow(n)
+	s.todo |= save | evaluate
 }

@@ -173,6 +173,9 @@ func (s *State) receivePing(l *Link, sender *Node, m *Message) {
 		s.noteProfile(sender, m.Profile)
 	}
 	s.followSuccessor(sender)
+	if n := s.grandmaster(); n != nil && n.NumSlots > 0 && sender == s.Self.Master {
+		s.followGrandmaster()
+	}
 	s.receiveSecret(sender, m.Secret)
 	s.receiveForgotten(m.Forgotten)
 }
