@@ -91,10 +91,11 @@ func TestReplicaOfFullCacheServes(t *testing.T) {
 	wantReply(t, n, "SET k v", "OK")
 }
 
+// With 3 to 3.6 MB of startup memory, the value fits without the backlog, but not with it.
 func TestLowerLimitCountsFullBacklog(t *testing.T) {
 	t.Parallel()
 	n := startRaisedCache(t)
-	wantReply(t, n, "SETRANGE big 6500000 x", "6500001")
+	wantReply(t, n, "SETRANGE big 5000000 x", "5000001")
 	replica := deploytest.StartNode(t, oracle.Ours(t), "replicaof 127.0.0.1 "+n.Port)
 	awaitInfo(t, replica, "master_link_status", "up")
 	wantReply(t, n, "SET k v", "OK")
@@ -108,7 +109,7 @@ func TestLowerLimitCountsFullBacklog(t *testing.T) {
 func TestLowerLimitWithoutBacklog(t *testing.T) {
 	t.Parallel()
 	n := startRaisedCache(t)
-	wantReply(t, n, "SETRANGE big 6500000 x", "6500001")
+	wantReply(t, n, "SETRANGE big 5000000 x", "5000001")
 	restartCache(t, n)
 	awaitLimitRecord(t, n, "maxmemory 10000000")
 }
