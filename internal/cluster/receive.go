@@ -375,6 +375,11 @@ func (s *State) compareSlots(sender *Node, m *Message) {
 	}
 }
 
+// mayAdd reports whether an unknown node that another node has named may be added.
+func (s *State) mayAdd(id string) bool {
+	return validID(id) && !s.isForgotten(id) && len(s.nodes) < maxNodes
+}
+
 // receiveGossip processes the gossip entries of a message: it adds unknown nodes, and updates failure reports, pong
 // times and addresses.
 func (s *State) receiveGossip(sender *Node, m *Message) {
@@ -383,7 +388,7 @@ func (s *State) receiveGossip(sender *Node, m *Message) {
 		failing := g.Flags&(Fail|PFail) != 0
 		n := s.byID[g.ID]
 		if n == nil {
-			if g.Flags&NoAddr == 0 && validID(g.ID) && !s.isForgotten(g.ID) && len(s.nodes) < maxNodes {
+			if g.Flags&NoAddr == 0 && s.mayAdd(g.ID) {
 				n = s.addNode(strings.Clone(g.ID), g.Flags&^(Myself|Handshake))
 				n.IP = strings.Clone(g.IP)
 				n.Port = g.Port

@@ -98,3 +98,15 @@ func TestSourceFailsOverDuringImport(t *testing.T) {
 		t.Errorf("the target sees the owner %s; down: %t", owner, target.s.down)
 	}
 }
+
+// A new replica may receive its master's open imports before gossip has introduced their sources.
+func TestImportFromUnknownSource(t *testing.T) {
+	w := newWorld(t, 1, 3, 1)
+	source, replica := w.nodes[0], w.nodes[4]
+	replica.must(replica.do(func(s *State) error { s.dropNode(s.Node(source.s.Self.ID)); return nil }))
+	replica.must(replica.setSlot(SlotImporting, source, false))
+	w.Run(30 * time.Second)
+	if n := replica.s.Importing(movedSlot); n != replica.s.Owner(movedSlot) || n.Is(NoAddr|PFail|Fail) {
+		t.Errorf("the replica imports from %+v", n)
+	}
+}

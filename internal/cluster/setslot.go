@@ -77,6 +77,9 @@ func (s *State) validateSetSlot(req SetSlotRequest) (*Node, error) {
 
 // SetSlot executes a request from an operator or from this replica's master.
 func (s *State) SetSlot(req SetSlotRequest) error {
+	if s.Self.Is(Replica) && s.byID[req.Node] == nil && s.mayAdd(req.Node) {
+		s.addNode(req.Node, Master|NoAddr) // the master will not repeat the request; gossip supplies the address
+	}
 	n, err := s.validateSetSlot(req)
 	if err != nil {
 		return err

@@ -145,12 +145,12 @@ func (m *Master) WhenAcknowledged(
 }
 
 // AllAcceptSetSlot reports whether there is at least one replica and all replicas accept CLUSTER SETSLOT from their
-// master.
+// master. A connection that only receives a snapshot does not get the command.
 func (m *Master) AllAcceptSetSlot() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return len(m.replicas) != 0 &&
-		!slices.ContainsFunc(m.replicas, func(r *Replica) bool { return !r.acceptsSetSlot })
+		!slices.ContainsFunc(m.replicas, func(r *Replica) bool { return !r.acceptsSetSlot && !r.rdbOnly })
 }
 
 // AllVermilion reports whether there is at least one replica and all replicas are Vermilion servers.
