@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"errors"
 	"testing"
 	"time"
 )
@@ -76,7 +77,7 @@ func TestRepeatedSetSlotReservesOneEpoch(t *testing.T) {
 	before := target.s.CurrentEpoch
 	for range 10 {
 		target.must(target.setSlot(SlotImporting, source, false))
-		if err := target.setSlot(SlotNode, target, false); err != ErrEpochPending {
+		if err := target.setSlot(SlotNode, target, false); !errors.Is(err, ErrEpochPending) {
 			t.Fatalf("before any master has answered: %v", err)
 		}
 	}
