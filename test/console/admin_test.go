@@ -113,6 +113,8 @@ func TestConfigListsOwnParameters(t *testing.T) {
 			p.choose("dialog select", "yes")
 			p.press("dialog button.primary")
 			p.sees("value-compression was changed.")
+			// The table is loaded again after the notice has appeared.
+			p.await(visible(`tr:has(.changed) [aria-label="Change value-compression"]`), "")
 			if value := c.Must(t, "CONFIG", "GET", "value-compression").Elems[1].Text; string(value) != "yes" {
 				t.Errorf("value-compression is %s", value)
 			}
