@@ -4,7 +4,7 @@ import "testing"
 
 // A flush replaces the arenas, and the new ones must have the limit too.
 func TestStripeLimitSurvivesFlush(t *testing.T) {
-	const limit = 64 << 20
+	const limit = 256 << 10 // under the race detector, a large value would be allocated outside the arena
 	s, w := newSpace(t, 1, 1)
 	fits := func() (ok bool) {
 		db, k := s.DB(0), s.Key([]byte("k"))
