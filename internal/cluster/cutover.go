@@ -287,6 +287,9 @@ func (s *State) releaseExported() {
 	if s.export == nil || primary == nil {
 		return
 	}
+	given := s.export.Slots
+	given.RemoveAll(&primary.Slots)
+	s.disowned.AddAll(&given)
 	remaining := *s.export
 	remaining.Slots.Intersect(&primary.Slots)
 	switch remaining.Slots {
@@ -319,7 +322,7 @@ func (s *State) claims(n *Node) SlotSet {
 // export began.
 func (s *State) claimWins(claimant *Node, slot int, epoch uint64) bool {
 	exported := s.export != nil && s.export.Slots.Has(slot) && epoch > s.export.Epoch
-	return exported || (s.slots[slot].ConfigEpoch < epoch && !s.predatesRelease(claimant, slot, epoch))
+	return exported || (s.slots[slot].ConfigEpoch < epoch && !s.isContested(claimant, slot, epoch))
 }
 
 // isSuccessor reports whether n has been elected to replace this node or its master.
@@ -409,9 +412,10 @@ func (s *State) abandon(slots *SlotSet) {
 
 // ReplicateExport stores, on a replica, its master's Export record. e is nil when the cutover has ended.
 func (s *State) ReplicateExport(e *Export) {
-	if s.Self.Is(Master) || (e == nil && s.export == nil) {
+	if s.Self.Is(Master) || (e == nil && s.export == nil && s.disowned == SlotSet{}) {
 		return
 	}
+	s.disowned = SlotSet{} // from here on, the master reports which of the exported keys are left
 	s.endExport()
 	if e != nil {
 		s.export, s.exportPhase = e, ExportUnresolved
@@ -557,7 +561,7 @@ func (s *State) ClaimImport(id string, replicasAcked bool) (epoch uint64, err er
 	}
 	s.stale.RemoveAll(&imp.slots)
 	if source := s.byID[imp.source]; source != nil {
-		s.noteImported(source.Shard(), &imp.slots)
+		s.importedFrom(source.Shard()).all.AddAll(&imp.slots)
 	}
 	imp.claimed = true
 	s.broadcastPong(false)
@@ -605,26 +609,4 @@ func (s *State) ImportOutcome(e *Export, sourceShard string) (o Outcome, ok bool
 		current = s.export == nil || s.export.Epoch > e.Epoch || !s.export.Slots.Overlaps(&e.Slots)
 	}
 	return Outcome{Owner: owner.ID, Epoch: owner.ConfigEpoch}, current && claimed == e.Slots
-}
-
-// noteImported remembers that this node has imported slots from a shard.
-func (s *State) noteImported(shard string, slots *SlotSet) {
-	if s.imported == nil {
-		s.imported = map[string]SlotSet{}
-	}
-	all := s.imported[shard]
-	all.AddAll(slots)
-	s.imported[shard] = all
-}
-
-// withoutImported filters the slots that an Update message attributes to n. It removes the slots that this node has
-// imported from n's shard and still claims. The sender of the Update may know a newer epoch of that shard without
-// knowing that the shard gave the slots away, so the unfiltered Update would wrongly take them back from this node.
-func (s *State) withoutImported(n *Node, slots SlotSet) *SlotSet {
-	if imported, ok := s.imported[n.Shard()]; ok {
-		mine := s.claims(s.Self)
-		mine.Intersect(&imported)
-		slots.RemoveAll(&mine)
-	}
-	return &slots
 }

@@ -64,16 +64,31 @@ func (s *State) Discard(slots *SlotSet) error {
 	return nil
 }
 
-// DiscardForeign marks each of the given slots as stale if this master neither serves nor imports it. The caller passes
-// the slots that have keys on this node. A promoted replica has keys in slots of other nodes if its former master
-// failed before deleting them.
-func (s *State) DiscardForeign(slots []int) {
+// ReconcileForeignKeys decides what happens to keys in slots that this master neither serves nor imports. It is called
+// at startup and on promotion, with the slots that have keys.
+//
+// The keys become stale if this node has recorded that it gave the slot up: they come from an outdated file, or the
+// former master failed before deleting them. All others are kept, because they may be the only copies. For example, a
+// Redis master does not tell its replicas about key-by-key imports.
+func (s *State) ReconcileForeignKeys(slots []int) {
+	var kept SlotSet
 	for _, slot := range slots {
-		if s.slots[slot] != s.Self && s.importing[slot] == nil {
+		switch {
+		case s.slots[slot] == s.Self || s.importing[slot] != nil || s.stale.Has(slot):
+		case s.slots[slot] != nil && s.disowned.Has(slot):
+			s.log.Noticef("I have keys for slot %d, but the slot is assigned to another node. "+
+				"Deleting keys in the slot.", slot)
 			s.stale.Add(slot)
 			s.changed = true
-			s.todo |= save
+			s.todo |= save | sync
+		default:
+			kept.Add(slot)
 		}
+	}
+	if kept != (SlotSet{}) {
+		s.log.Warningf("Keeping the keys in the slots %.200s, which this node does not serve, because they may be "+
+			"the only copies. Move them to their owner with redis-cli --cluster fix "+
+			"--cluster-search-multiple-owners, or delete them with TRIMSLOTS.", appendSlots(nil, &kept))
 	}
 	s.finish()
 }
@@ -83,6 +98,9 @@ func (s *State) MarkTrimmed(slots []int) {
 	if slices.ContainsFunc(slots, s.stale.Has) {
 		for _, slot := range slots {
 			s.stale.Remove(slot)
+			if s.slots[slot] != s.Self && s.importing[slot] == nil {
+				s.disowned.Add(slot)
+			}
 		}
 		s.changed = true
 		s.todo |= save

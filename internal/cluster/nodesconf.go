@@ -22,6 +22,7 @@ import (
 // The file ends with
 //
 //	vars currentEpoch n lastVoteEpoch n [staleSlots slot,slot-slot...] [export id/target/shard/epoch/slots]
+//	     [disownedSlots slots] [formerLineage lineage] [imported shard/epoch/slots/contested-slots]...
 //
 // Redis and Valkey skip variables that they don't know.
 
@@ -74,7 +75,13 @@ func (s *State) File() []byte {
 	if s.export != nil {
 		b = fmt.Appendf(b, " export %v", s.export)
 	}
-	return append(b, '\n')
+	if s.disowned != (SlotSet{}) {
+		b = appendSlots(append(b, " disownedSlots "...), &s.disowned)
+	}
+	if s.formerLineage != "" {
+		b = fmt.Appendf(b, " formerLineage %s", s.formerLineage)
+	}
+	return append(s.appendImported(b), '\n')
 }
 
 // appendSlots appends the ranges of a set, separated by commas.
@@ -183,6 +190,12 @@ func (s *State) loadVars(words []string) error {
 		switch {
 		case words[i] == "staleSlots":
 			s.stale, err = layout.ParseSlots(words[i+1])
+		case words[i] == "disownedSlots":
+			s.disowned, err = layout.ParseSlots(words[i+1])
+		case words[i] == "formerLineage":
+			s.formerLineage, err = words[i+1], nil
+		case words[i] == "imported":
+			err = s.loadImported(words[i+1])
 		case words[i] == "export":
 			s.export, err = ParseExport(words[i+1])
 			s.exportPhase, s.exportSince = ExportUnresolved, s.Now

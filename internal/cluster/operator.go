@@ -265,6 +265,8 @@ func (s *State) Reset(hard bool) {
 	clear(s.forgotten)
 	s.clearOpenSlots()
 	s.stale = SlotSet{}
+	s.disowned = SlotSet{}
+	clear(s.imported)
 	s.export = nil
 	s.exportPhase = NoExport
 	s.imports = nil
@@ -292,7 +294,7 @@ func (s *State) Reset(hard bool) {
 }
 
 // ReconcileWithKeys is called at startup, after the data has been loaded, with the slots that have keys. This node
-// takes ownership of any such slot that is unassigned. If another node owns the slot, the keys are marked for deletion.
+// takes ownership of any such slot that is unassigned. For the slots of other nodes, see ReconcileForeignKeys.
 func (s *State) ReconcileWithKeys(slots []int) {
 	// Restart the startup delay (writableDelay). It is meant for receiving messages from other nodes, and none were
 	// received while the data was loading.
@@ -301,19 +303,11 @@ func (s *State) ReconcileWithKeys(slots []int) {
 		return
 	}
 	for _, slot := range slots {
-		switch owner := s.slots[slot]; {
-		case owner == s.Self || s.importing[slot] != nil || s.stale.Has(slot):
-			continue
-		case owner == nil:
+		if s.slots[slot] == nil && s.importing[slot] == nil && !s.stale.Has(slot) {
 			s.log.Noticef("I have keys for unassigned slot %d. Taking responsibility for it.", slot)
 			s.assignSlot(s.Self, slot)
-		default:
-			s.log.Noticef("I have keys for slot %d, but the slot is assigned to another node. "+
-				"Deleting keys in the slot.", slot)
-			s.stale.Add(slot)
-			s.changed = true
+			s.todo |= save | sync
 		}
-		s.todo |= save | sync
 	}
-	s.finish()
+	s.ReconcileForeignKeys(slots)
 }

@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"vermilion/internal/layout"
 )
 
 // Keys that are found at startup determine what happens to their slots.
@@ -13,10 +15,20 @@ func TestReconcileWithKeys(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.unassignSlot(300)
-	s.ReconcileWithKeys([]int{7, 150, 300})
+	trimmed := layout.SetOf([]Range{{From: 150, To: 151}})
+	if err := s.Discard(&trimmed); err != nil {
+		t.Fatal(err)
+	}
+	s.MarkTrimmed([]int{150, 151})
+	s.setImporting(151, s.Owner(151)) // an import that is canceled leaves its keys here
+	s.setImporting(151, nil)
+	if s, err = load(string(s.File())); err != nil {
+		t.Fatal(err)
+	}
+	s.ReconcileWithKeys([]int{7, 150, 151, 152, 300})
 	stale := s.Stale()
 	if s.Owner(7) != s.Self || s.Owner(300) != s.Self || s.Owner(150) != s.Owner(400) || s.Importing(150) != nil ||
-		!stale.Has(150) || stale.Has(7) {
+		!stale.Has(150) || stale.Len() != 1 {
 		t.Errorf("adopted as\n%s", s.File())
 	}
 }

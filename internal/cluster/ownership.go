@@ -26,7 +26,13 @@ func (s *State) openSlots() (list []int) {
 }
 
 func (s *State) setMigrating(slot int, to *Node) { s.setMoving(s.migrating, slot, to) }
-func (s *State) setImporting(slot int, n *Node)  { s.setMoving(s.importing, slot, n) }
+
+func (s *State) setImporting(slot int, from *Node) {
+	if from != nil {
+		s.disowned.Remove(slot)
+	}
+	s.setMoving(s.importing, slot, from)
+}
 
 func (s *State) setMoving(moving map[int]*Node, slot int, n *Node) {
 	if moving[slot] == n {
@@ -66,6 +72,9 @@ func (s *State) clearOpenSlots() {
 // assignSlot makes n the owner of an unassigned slot.
 func (s *State) assignSlot(n *Node, slot int) {
 	s.slots[slot] = n
+	if s.disowned.Has(slot) && s.Self != nil && n == s.Self.primary() {
+		s.disowned.Remove(slot)
+	}
 	if !n.Slots.Has(slot) {
 		n.Slots.Add(slot)
 		n.NumSlots++

@@ -352,7 +352,7 @@ func (s *State) compareSlots(sender *Node, m *Message) {
 	if sender == s.Self.Master {
 		s.confirmImports(&m.Slots)
 	} else if sender.Is(Master) {
-		s.noteRelease(sender, m)
+		s.updateContested(sender, m)
 	}
 	reclaims := s.unclaimed != SlotSet{} && s.unclaimed.Overlaps(&m.Slots)
 	if primary.Slots == m.Slots && !reclaims {

@@ -93,7 +93,7 @@ func (s *State) SetSlot(req SetSlotRequest) error {
 		if len(s.Self.Replicas) != 0 && !s.hasHighestEpoch() {
 			s.reserveEpoch(req.epochFloor) // the masters answer while the keys move
 		}
-		s.todo |= sync // otherwise, after a crash, the imported keys would be deleted as belonging to another node
+		s.todo |= sync // otherwise, after a crash, the imported keys would be out of reach
 	case SlotNode:
 		if n == s.Self && s.importing[req.Slot] != nil && !s.outrankSource(req) {
 			return ErrEpochPending

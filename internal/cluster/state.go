@@ -63,13 +63,15 @@ type State struct {
 	// slots that their recorded owner no longer announces, and that no other node has claimed yet
 	unclaimed SlotSet
 	stale     SlotSet // slots whose keys on this node are invalid; see Stale
+	disowned  SlotSet // slots that were exported or trimmed, and not imported since; see ReconcileForeignKeys
 
 	export      *Export // the slot handover in progress from this shard, or nil; see cutover.go
 	exportPhase ExportPhase
 	exportSince int64 // when the outcome of the export became unknown
 	imports     []*pendingImport
-	releases    map[string]*release // by the ID of the source shard
-	imported    map[string]SlotSet  // slots imported since startup, by the ID of their source shard
+	imported    map[string]*importedSlots // by the ID of the source's shard
+
+	formerLineage string // see FormerLineage
 
 	hasOwnIP bool // a connection has revealed this node's IP address since it started
 
@@ -166,6 +168,7 @@ func New(log Logger, random *rand.Rand) *State {
 	s := &State{
 		log: log, rand: random, byID: map[string]*Node{}, forgotten: map[string]int64{},
 		migrating: map[int]*Node{}, importing: map[int]*Node{}, down: true, numVotingMasters: 1, dropFilter: -1,
+		imported: map[string]*importedSlots{},
 	}
 	s.manual.offset = -1
 	s.Secret = s.newID()
@@ -332,6 +335,7 @@ func (s *State) follow(master *Node) {
 	}
 	s.clearOpenSlots()  // clear the MIGRATING and IMPORTING states, because the new master may never report their end
 	s.stale = SlotSet{} // the new master sends its own stale slots
+	s.disowned = SlotSet{}
 	s.export = nil
 	s.exportPhase = NoExport
 	s.imports = nil
@@ -343,6 +347,16 @@ func (s *State) follow(master *Node) {
 	s.todo |= save | announce
 	s.endManualFailover()
 	s.changed = true
+}
+
+// FormerLineage identifies the data that this node had when it last moved to another shard. It is "" if there is none.
+func (s *State) FormerLineage() string { return s.formerLineage }
+
+// SetFormerLineage stores the result of FormerLineage in nodes.conf. The text must not contain white space.
+func (s *State) SetFormerLineage(lineage string) {
+	s.formerLineage = lineage
+	s.todo |= save | sync
+	s.finish()
 }
 
 // promote records that n is a master.

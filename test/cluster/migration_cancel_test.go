@@ -128,9 +128,8 @@ func TestAtomicMigrationFromUnresponsiveSource(t *testing.T) {
 	target.awaitStatus(t, id, "completed", "")
 }
 
-// A master deletes the keys in slots that it does not own, both when it starts from an outdated file and when it is
-// promoted.
-func TestForeignKeysAreDeleted(t *testing.T) {
+// A master keeps the keys in slots that it does not own, unless it has recorded that they have moved.
+func TestForeignKeys(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
 	source, target, successor := start(t, ours), start(t, ours), start(t, ours)
@@ -146,7 +145,13 @@ func TestForeignKeysAreDeleted(t *testing.T) {
 	for _, n := range []*node{successor, target} {
 		_, _ = n.c.Do("CLUSTER", "FORGET", source.id) // the node may already have forgotten the source through gossip
 	}
-	oracle.Eventually(t, "the promoted replica deletes the key", func() bool { return stored(t, successor) == 0 })
+	serving(t, []*node{successor}, 3168)
+	oracle.AwaitClusterAgreement(t, successor.Server, target.Server)
+	if n := stored(t, successor); n != 1 {
+		t.Fatalf("the promoted replica has %d keys, want the only copy of {b}", n)
+	}
+	successor.run(t, "TRIMSLOTS RANGES 1 3300 3300")
+	oracle.Eventually(t, "TRIMSLOTS deletes the key", func() bool { return stored(t, successor) == 0 })
 
 	serving(t, []*node{successor}, 3168).c.Must(t, "SET", "{f}", "value") // in slot 3168
 	successor.c.Must(t, "CONFIG", "SET", "appendonly", "no")

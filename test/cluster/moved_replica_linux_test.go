@@ -1,6 +1,9 @@
 package cluster
 
 import (
+	"os"
+	"path/filepath"
+	"strings"
 	"testing"
 
 	"vermilion/test/oracle"
@@ -28,4 +31,28 @@ func TestMovedReplicaIsNotElected(t *testing.T) {
 	if moved.electionsWon() > 0 {
 		t.Fatal("the replica with another shard's data was elected")
 	}
+}
+
+// The replica recognizes its former shard's data when it loads it from a file.
+func TestMovedReplicaRestarts(t *testing.T) {
+	t.Parallel()
+	ours := oracle.Ours(t)
+	former, unreachable, moved := start(t, ours), start(t, ours), start(t, ours)
+	join(t, []*node{former, unreachable}, []*node{moved})
+	awaitReplica(t, former)
+	former.run(t, "SET b 1|WAIT 1 0")
+	moved.run(t, "SAVE")
+	unreachable.kill(t)
+	moved.run(t, "CLUSTER REPLICATE "+unreachable.id)
+	moved.kill(t)
+	moved.launch(t, ours)
+	if got := moved.c.Info(t, "replica_promotion_obstacle"); got != "outdated" {
+		t.Errorf("the obstacle to a promotion is %q", got)
+	}
+
+	moved.run(t, "CLUSTER REPLICATE "+former.id)
+	oracle.Eventually(t, "nodes.conf no longer marks the data", func() bool {
+		file, err := os.ReadFile(filepath.Join(moved.dir, "nodes.conf"))
+		return err == nil && !strings.Contains(string(file), "formerLineage")
+	})
 }

@@ -177,7 +177,12 @@ func (ms *Membership) OpenCluster() error {
 // Join starts the cluster bus after the data has been loaded. w must hold the gate exclusively.
 func (m *Node) Join(w *keyspace.Worker) {
 	m.joined = true
-	m.Apply(w, func(s *cluster.State) { s.ReconcileWithKeys(m.membership.populatedSlots()) })
+	m.Apply(w, func(s *cluster.State) {
+		if s.Self.Is(cluster.Replica) && m.hasFormerData() {
+			m.membership.replicaRole.MarkShardChanged()
+		}
+		s.ReconcileWithKeys(m.membership.populatedSlots())
+	})
 	m.goroutines.Go(crash.Guarded(m.run))
 	m.goroutines.Go(crash.Guarded(m.writeFile))
 	for _, ln := range m.listeners {
@@ -298,6 +303,7 @@ func (m *Node) tick(s *cluster.State) {
 		m.file.nextSave = s.Now + minSaveInterval
 	}
 	m.checkLinks(s)
+	m.clearAcceptedLineage()
 	s.Tick()
 }
 
@@ -471,7 +477,7 @@ func (m *Node) applyChange(w *keyspace.Worker) {
 		defer w.SetScope(nil)()
 	}
 	if ms.engine.IsReplica() && m.state.Self.Is(cluster.Master) {
-		m.state.DiscardForeign(ms.populatedSlots())
+		m.state.ReconcileForeignKeys(ms.populatedSlots())
 	}
 	m.published.Store(nil)
 	flush, lost := m.state.TakeChange()
@@ -542,7 +548,7 @@ func (m *Node) setRole(w *keyspace.Worker, n *cluster.Node) {
 	case n != nil && n.IP != "" && ms.engine.Role().Master != m.address(n):
 		ms.replicaRole.SetMaster(w, m.address(n), n.Shard() == m.shardID)
 		if m.joined && n.Shard() != m.shardID {
-			ms.replicaRole.MarkShardChanged()
+			m.recordShardChange()
 		}
 	case n != nil && n.Is(cluster.Replica):
 		return // the master may have moved to another shard, but this node's data has not

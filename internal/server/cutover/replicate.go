@@ -84,7 +84,7 @@ func (p *protocol) notifyReplicas(s *cluster.State) {
 }
 
 // replicateOpenSlots repeats the commands that began the key-by-key migrations. A replica that has missed them would
-// delete the imported keys when it is promoted.
+// not serve the imported keys when it is promoted.
 func (p *protocol) replicateOpenSlots(l *layout.Layout) {
 	if !p.replicas.AllAcceptSetSlot() {
 		return

@@ -192,6 +192,15 @@ func (rp *Replicator) MarkShardChanged() {
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
 	rp.standing.outdated = true
+	rp.standing.reassigned = true
+	rp.standing.source = cmp.Or(rp.standing.source, replication.SourceOther) // it is unset after a restart
+}
+
+// IsOutdated reports whether the data is known to be of no use to the master's shard.
+func (rp *Replicator) IsOutdated() bool {
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
+	return rp.standing.outdated
 }
 
 // logObstacle explains, once, why a replica that has no link would not be promoted. The caller must hold the gate.

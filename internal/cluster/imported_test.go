@@ -27,7 +27,7 @@ func (w *world) wantOwner(owner *machine, observers ...*machine) {
 	}
 }
 
-func TestSourceOutranksTargetBeforeRelease(t *testing.T) {
+func TestSourceOutranksTarget(t *testing.T) {
 	w := newWorld(t, 1, 3, 0)
 	w.collide = true
 	source, target := w.nodes[0], w.nodes[1]
@@ -38,11 +38,16 @@ func TestSourceOutranksTargetBeforeRelease(t *testing.T) {
 	}
 	w.Run(5 * time.Second)
 	w.wantOwner(target, target)
+	target.crash()
+	target.Start()
+	target.boot()
+	w.Run(10 * time.Second)
+	w.wantOwner(target, target)
 	source.must(source.setSlot(SlotNode, target, false))
 	w.Run(10 * time.Second)
 	w.wantOwner(target, w.nodes...)
 
-	// After the release, a new claim counts.
+	// Once the source has given the slot up, a new claim counts.
 	source.must(source.setSlot(SlotNode, source, false))
 	source.forceNewEpoch()
 	w.Run(10 * time.Second)
