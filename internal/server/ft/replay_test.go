@@ -105,15 +105,19 @@ func TestGroupAppliesSynonymsToAllDocuments(t *testing.T) {
 	nodes := servertest.StartGroup(t, func(int, *server.Server) {})
 	const script = "multi|ft.create i schema t text|hset d t car|ft.synupdate i g skipinitialscan car auto|exec"
 	notLeading := regexp.MustCompile("LOADING|MASTERDOWN|READONLY")
-	nodes[0].Dial().Await("a leader has run the transaction", func() bool {
-		return slices.ContainsFunc(nodes, func(node *servertest.Server) bool {
-			if node.IsReplica() {
+	var clients []*servertest.Client
+	for _, node := range nodes {
+		clients = append(clients, node.Dial())
+	}
+	clients[0].Await("a leader has run the transaction", func() bool {
+		return slices.ContainsFunc(clients, func(leader *servertest.Client) bool {
+			if leader.InfoField("role") != "master" {
 				return false
 			}
-			leader := node.Dial()
 			for line := range strings.SplitSeq(script, "|") {
 				reply := servertest.Flat(leader.Line(line))
 				if notLeading.MatchString(reply) {
+					leader.Line("reset") // ends the transaction
 					return false
 				}
 				if strings.HasPrefix(reply, "-") {
