@@ -234,12 +234,19 @@ func (s *State) markFailIfQuorum(n *Node) {
 	if !n.Is(PFail) || n.Is(Fail) {
 		return
 	}
-	// too few reports even if none has expired, so skip the cost of removing expired ones
+	// too few reports even if none has expired, so skip the cost of counting
 	if len(n.reports)+1 < s.quorum() {
 		return
 	}
-	votes := s.FailureReports(n)
-	if s.Self.Is(Master) {
+	// The quorum is a majority of the masters with slots, so only they count, unless there are none.
+	counts := func(m *Node) bool { return m.Is(Master) && (m.NumSlots > 0 || s.numVotingMasters == 0) }
+	votes := 0
+	for reporter, at := range n.reports {
+		if counts(reporter) && !s.reportExpired(at) {
+			votes++
+		}
+	}
+	if counts(s.Self) {
 		votes++
 	}
 	if votes < s.quorum() {
