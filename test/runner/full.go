@@ -115,9 +115,8 @@ func fullCampaigns(getenv func(string) string) (campaigns, error) {
 }
 
 func fullUnits(p *project, c campaigns) []phase {
-	timeout := fmt.Sprintf("-timeout=%.0fm", 60*max(1, c.scale)) // the simulation of Raft needs a quarter of that
 	units := p.unitPackages()
-	plain := c.units(plainBuild, units.prioritize("internal/raftgroup", "internal/cluster"), timeout)
+	plain := c.units(plainBuild, units.prioritize("internal/raftgroup", "internal/cluster"))
 	invariants := c.units(invariantsBuild, units.within(invariantPackages...))
 	return slices.Concat(
 		[]phase{{name: "install", run: install}},
@@ -160,7 +159,7 @@ func raceNodes(p *project, c campaigns) []phase {
 	// A suite with durable clusters runs up to 18 instrumented servers. Two on two cores starve each other's leaders.
 	parallel := fmt.Sprint("-p=", max(1, runtime.NumCPU()/2))
 	suites := p.blackBoxSuites().within(waitingSuites...).except(soakSuite)
-	return raceSuitePhases(p, suites, c, parallel, "-timeout=60m")
+	return raceSuitePhases(p, suites, c, parallel)
 }
 
 func raceCommands(p *project, c campaigns) []phase {
@@ -247,7 +246,7 @@ func commandsCompressed(p *project, c campaigns) []phase {
 func backups(p *project, c campaigns) []phase {
 	const large = "^TestGroupGrows$"
 	s, suite := p.server("plain", plainBuild), packageSet{backupSuite}
-	growth := c.suites(s, suite, "-run="+large, "-timeout=45m")
+	growth := c.suites(s, suite, "-run="+large)
 	return []phase{
 		{name: "install", run: install},
 		{name: "build", run: s.build},

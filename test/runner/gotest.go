@@ -58,7 +58,7 @@ func (r testRun) run(j *job) error {
 	events := &eventLog{
 		job: j, run: r, output: map[testID][]string{}, ended: map[testID]bool{}, failed: map[string]bool{},
 	}
-	cmd := j.process(r.command(raceReports, j.packageTimeout()))
+	cmd := j.process(r.command(raceReports, packageTimeout()))
 	cmd.Stdout = events
 	cmd.Stderr = events
 	err = j.wait(cmd)
@@ -109,11 +109,9 @@ func (r testRun) runCached(j *job) error {
 
 // packageTimeout returns the time after which the tests of a package are considered hung. It grows if the randomized
 // tests are scaled above 1.
-func (p phase) packageTimeout() time.Duration {
-	timeout := 20 * time.Minute
-	if p.background { // it may get almost no CPU time until the other phases have ended
-		timeout = time.Hour
-	}
+func packageTimeout() time.Duration {
+	// Some packages need 20 minutes at full size, and a background phase may get almost no CPU time for as long.
+	const timeout = time.Hour
 	scale, _ := campaign.ParseScale(os.Getenv(campaign.ScaleVariable)) // 0 if the variable is not set
 	return time.Duration(float64(timeout) * max(1, scale))
 }
