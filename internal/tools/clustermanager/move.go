@@ -57,10 +57,9 @@ func (m *Manager) forceOwnership(n *plan.Node, slot int) error {
 	conn.Send("MULTI")
 	conn.Send("CLUSTER", "DELSLOTS", number) // fails if the slot has no owner; that error is ignored
 	conn.Send("CLUSTER", "ADDSLOTS", number)
-	conn.Send("CLUSTER", "SETSLOT", number, "STABLE")
 	conn.Send("CLUSTER", "BUMPEPOCH")
 	conn.Send("EXEC")
-	for range 5 {
+	for range 4 {
 		if _, err := m.reply(n); err != nil && errorReply(err) == "" {
 			return err
 		}
@@ -73,7 +72,9 @@ func (m *Manager) forceOwnership(n *plan.Node, slot int) error {
 		return &nodeError{addr: n.Addr(), text: v.Elems[1].Str, isReply: true}
 	}
 	n.Slots.Add(slot)
-	return nil
+	// In a transaction, this command crashes a Valkey 9.1.0 master that has replicas.
+	_, err = m.do(n, "CLUSTER", "SETSLOT", number, "STABLE")
+	return err
 }
 
 // releaseSlot makes node n give up a slot to owner. The slot is left in importing state on n, so that MIGRATE can still

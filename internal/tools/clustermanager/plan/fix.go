@@ -110,12 +110,16 @@ func (s *steps) gather(from Holder, owner *Node) {
 	s.add(SetStable, from.Node, nil)
 }
 
-// FixOwners plans the repair of a slot that several masters own or have keys in. The master with the most keys becomes
-// the owner.
+// FixOwners plans the repair of a slot that several masters own or have keys in. Unlike in redis-cli, a master that
+// does not claim the slot never takes it from one that does, because its keys may be outdated.
 func FixOwners(slot int, masters []Holder) []Step {
 	s := &steps{slot: slot}
 	s.printf(Info, ">>> Fixing multiple owners for slot %d...\n", slot)
-	owner := largestHolder(Owners(slot, masters))
+	candidates := slices.DeleteFunc(slices.Clone(masters), func(m Holder) bool { return !m.Slots.Has(slot) })
+	if len(candidates) == 0 {
+		candidates = masters
+	}
+	owner := largestHolder(candidates)
 	s.printf(Info, ">>> Setting slot %d owner: %s\n", slot, owner.Addr())
 	for _, m := range masters {
 		if m.Node != owner {

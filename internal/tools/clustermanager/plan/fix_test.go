@@ -139,6 +139,9 @@ func TestFixOwnersAndCover(t *testing.T) {
 			steps = Cover(&slots, map[int][]Holder{slot: w.holders()}, func(int) *Node { return w.nodes[1] })
 		case len(Owners(slot, w.holders())) > 1:
 			steps = FixOwners(slot, w.holders())
+			if slices.ContainsFunc(steps, func(s Step) bool { return s.Action == ForceOwner && !s.Node.Slots.Has(slot) }) {
+				t.Fatal("the slot goes to a master whose keys may be outdated")
+			}
 		default:
 			return
 		}
