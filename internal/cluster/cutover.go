@@ -303,12 +303,17 @@ func (s *State) releaseExported() {
 }
 
 // claims returns the slots that this node's messages attribute to the master n. Slots that are being exported are left
-// out. So are those that this replica's master may not have taken, for which the voters would deny an election.
+// out. So are the open and contested imports of this replica's master, for which the voters would deny an election.
 func (s *State) claims(n *Node) SlotSet {
 	slots := n.Slots
 	if n == s.Self.Master {
 		for slot := range s.importing {
 			slots.Remove(slot)
+		}
+		for _, r := range s.imported {
+			if r.lastEpoch == math.MaxUint64 {
+				slots.RemoveAll(&r.contested)
+			}
 		}
 	}
 	if s.export != nil {

@@ -49,8 +49,13 @@ func (s *State) endImport(slot int) {
 }
 
 // confirmImports ends the imports of the slots that this shard's master claims. A replica needs it after a tentative
-// request, or if it has missed the request.
+// request, if it has missed the request, or if its master is of another vendor.
 func (s *State) confirmImports(claimed *SlotSet) {
+	if s.stale.Overlaps(claimed) {
+		s.stale.RemoveAll(claimed)
+		s.changed = true
+		s.todo |= save
+	}
 	for slot := range s.importing {
 		if claimed.Has(slot) {
 			s.endImport(slot)

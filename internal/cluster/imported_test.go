@@ -116,3 +116,56 @@ func TestImportFromUnknownSource(t *testing.T) {
 		t.Errorf("the replica imports from %+v", n)
 	}
 }
+
+// The voters believe the source, and would deny a request that claims the slot.
+func TestContestedSlotAllowsFailover(t *testing.T) {
+	w := newWorld(t, 1, 3, 1)
+	w.collide = true
+	source, target, replica := w.nodes[0], w.nodes[1], w.nodes[4]
+	target.forceNewEpoch()
+	w.Run(5 * time.Second)
+	for _, m := range []*machine{target, replica} {
+		m.must(m.setSlot(SlotImporting, source, false))
+		m.must(m.setSlot(SlotNode, target, false))
+	}
+	source.forceNewEpoch()
+	w.Run(5 * time.Second)
+	target.crash()
+	w.Run(time.Minute)
+	w.wantOwner(replica, replica, source)
+}
+
+// A Redis or Valkey master never sends a new set of stale slots.
+func TestReplicaClearsStaleSlots(t *testing.T) {
+	w := newWorld(t, 1, 3, 1)
+	var slots SlotSet
+	slots.Add(movedSlot)
+	ofOwner, ofImporter := w.nodes[3], w.nodes[4]
+	for _, m := range []*machine{ofOwner, ofImporter} {
+		m.must(m.do(func(s *State) error { s.SetStale(slots); return nil }))
+	}
+	ofImporter.must(ofImporter.setSlot(SlotImporting, w.nodes[0], false))
+	w.Run(30 * time.Second)
+	for _, m := range []*machine{ofOwner, ofImporter} {
+		if m.s.stale.Has(movedSlot) {
+			t.Errorf("node %d would delete valid keys", m.ID)
+		}
+	}
+}
+
+// Keys from a file that is older than a migration must not come back.
+func TestOutdatedKeysAreDeleted(t *testing.T) {
+	w := newWorld(t, 1, 3, 1)
+	source, target, promoted := w.nodes[0], w.nodes[1], w.nodes[5]
+	source.must(source.setSlot(SlotNode, target, false))
+	promoted.must(promoted.do(func(s *State) error { return s.Failover(FailoverTakeover) }))
+	promoted.s.ReconcileAfterPromotion(nil)
+	for _, m := range []*machine{source, promoted} {
+		s, err := load(string(m.s.File()))
+		m.must(err)
+		s.ReconcileWithKeys([]int{movedSlot})
+		if !s.stale.Has(movedSlot) {
+			t.Errorf("node %d keeps the keys", m.ID)
+		}
+	}
+}

@@ -64,13 +64,32 @@ func (s *State) Discard(slots *SlotSet) error {
 	return nil
 }
 
-// ReconcileForeignKeys decides what happens to keys in slots that this master neither serves nor imports. It is called
+// ReconcileAfterPromotion is called with the slots that have keys when this node has become a master. It records that
+// the remaining slots of other nodes are empty, because this node's files may still have outdated keys in them.
+func (s *State) ReconcileAfterPromotion(slots []int) {
+	if s.flush {
+		return
+	}
+	var populated SlotSet
+	for _, slot := range slots {
+		populated.Add(slot)
+	}
+	for slot, owner := range s.slots {
+		if owner != nil && owner != s.Self && s.importing[slot] == nil && !populated.Has(slot) {
+			s.disowned.Add(slot)
+		}
+	}
+	s.todo |= save
+	s.reconcileForeignKeys(slots)
+}
+
+// reconcileForeignKeys decides what happens to keys in slots that this master neither serves nor imports. It is called
 // at startup and on promotion, with the slots that have keys.
 //
 // The keys become stale if this node has recorded that it gave the slot up: they come from an outdated file, or the
 // former master failed before deleting them. All others are kept, because they may be the only copies. For example, a
 // Redis master does not tell its replicas about key-by-key imports.
-func (s *State) ReconcileForeignKeys(slots []int) {
+func (s *State) reconcileForeignKeys(slots []int) {
 	var kept SlotSet
 	for _, slot := range slots {
 		switch {
@@ -86,9 +105,9 @@ func (s *State) ReconcileForeignKeys(slots []int) {
 		}
 	}
 	if kept != (SlotSet{}) {
-		s.log.Warningf("Keeping the keys in the slots %.200s, which this node does not serve, because they may be "+
-			"the only copies. Move them to their owner with redis-cli --cluster fix "+
-			"--cluster-search-multiple-owners, or delete them with TRIMSLOTS.", appendSlots(nil, &kept))
+		s.log.Warningf("Keeping the keys in %d slots that this node does not serve (%.200s). They may be outdated, or "+
+			"the only copies. Delete them with TRIMSLOTS, or move them to their owner with Vermilion's redis-cli "+
+			"--cluster fix <node> --cluster-search-multiple-owners.", kept.Len(), appendSlots(nil, &kept))
 	}
 	s.finish()
 }

@@ -22,7 +22,7 @@ import (
 // The file ends with
 //
 //	vars currentEpoch n lastVoteEpoch n [staleSlots slot,slot-slot...] [export id/target/shard/epoch/slots]
-//	     [disownedSlots slots] [formerLineage lineage] [imported shard/epoch/slots/contested-slots]...
+//	     [disownedSlots slots] [formerLineage lineage]... [imported shard/epoch/slots/contested-slots]...
 //
 // Redis and Valkey skip variables that they don't know.
 
@@ -78,8 +78,8 @@ func (s *State) File() []byte {
 	if s.disowned != (SlotSet{}) {
 		b = appendSlots(append(b, " disownedSlots "...), &s.disowned)
 	}
-	if s.formerLineage != "" {
-		b = fmt.Appendf(b, " formerLineage %s", s.formerLineage)
+	for _, lineage := range s.formerLineages {
+		b = fmt.Appendf(b, " formerLineage %s", lineage)
 	}
 	return append(s.appendImported(b), '\n')
 }
@@ -193,7 +193,7 @@ func (s *State) loadVars(words []string) error {
 		case words[i] == "disownedSlots":
 			s.disowned, err = layout.ParseSlots(words[i+1])
 		case words[i] == "formerLineage":
-			s.formerLineage, err = words[i+1], nil
+			s.formerLineages, err = append(s.formerLineages, words[i+1]), nil
 		case words[i] == "imported":
 			err = s.loadImported(words[i+1])
 		case words[i] == "export":

@@ -29,6 +29,7 @@ func (s *State) setMigrating(slot int, to *Node) { s.setMoving(s.migrating, slot
 
 func (s *State) setImporting(slot int, from *Node) {
 	if from != nil {
+		s.stale.Remove(slot) // a replica may still have the mark of a failed atomic import
 		s.disowned.Remove(slot)
 	}
 	s.setMoving(s.importing, slot, from)

@@ -131,6 +131,9 @@ func (s *State) setSlotOwner(req SetSlotRequest, n *Node) {
 	wasOurs := s.slots[slot] == primary && primary != nil
 	s.unassignSlot(slot)
 	s.assignSlot(n, slot)
+	if wasOurs && primary == me && n != me { // validateSetSlot has checked that the slot is empty
+		s.disowned.Add(slot)
+	}
 	if wasOurs && n != primary && primary.NumSlots == 0 && s.AllowMigration {
 		s.log.Noticef("Configuration change detected. Reconfiguring myself as a replica of %s", n)
 		s.follow(n)

@@ -63,7 +63,7 @@ type State struct {
 	// slots that their recorded owner no longer announces, and that no other node has claimed yet
 	unclaimed SlotSet
 	stale     SlotSet // slots whose keys on this node are invalid; see Stale
-	disowned  SlotSet // slots that were exported or trimmed, and not imported since; see ReconcileForeignKeys
+	disowned  SlotSet // slots of other nodes that are known to have no valid keys here; see reconcileForeignKeys
 
 	export      *Export // the slot handover in progress from this shard, or nil; see cutover.go
 	exportPhase ExportPhase
@@ -71,7 +71,7 @@ type State struct {
 	imports     []*pendingImport
 	imported    map[string]*importedSlots // by the ID of the source's shard
 
-	formerLineage string // see FormerLineage
+	formerLineages []string // see FormerLineages
 
 	hasOwnIP bool // a connection has revealed this node's IP address since it started
 
@@ -349,12 +349,12 @@ func (s *State) follow(master *Node) {
 	s.changed = true
 }
 
-// FormerLineage identifies the data that this node had when it last moved to another shard. It is "" if there is none.
-func (s *State) FormerLineage() string { return s.formerLineage }
+// FormerLineages identifies the datasets that this node had when it moved to other shards, oldest first.
+func (s *State) FormerLineages() []string { return slices.Clone(s.formerLineages) }
 
-// SetFormerLineage stores the result of FormerLineage in nodes.conf. The text must not contain white space.
-func (s *State) SetFormerLineage(lineage string) {
-	s.formerLineage = lineage
+// SetFormerLineages stores the result of FormerLineages in nodes.conf. Each must be one word.
+func (s *State) SetFormerLineages(lineages []string) {
+	s.formerLineages = lineages
 	s.todo |= save | sync
 	s.finish()
 }

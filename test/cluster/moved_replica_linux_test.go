@@ -37,11 +37,14 @@ func TestMovedReplicaIsNotElected(t *testing.T) {
 func TestMovedReplicaRestarts(t *testing.T) {
 	t.Parallel()
 	ours := oracle.Ours(t)
-	former, unreachable, moved := start(t, ours), start(t, ours), start(t, ours)
-	join(t, []*node{former, unreachable}, []*node{moved})
+	former, second, unreachable, moved := start(t, ours), start(t, ours), start(t, ours), start(t, ours)
+	join(t, []*node{former, second, unreachable}, []*node{moved})
 	awaitReplica(t, former)
 	former.run(t, "SET b 1|WAIT 1 0")
-	moved.run(t, "SAVE")
+	moved.run(t, "CONFIG SET appendonly no repl-diskless-load swapdb cluster-allow-replica-migration no|SAVE")
+	moved.run(t, "CLUSTER REPLICATE "+second.id) // leaves the file as it is
+	second.run(t, "SET c 1|WAIT 1 0")
+	moved.args = append(moved.args, "--appendonly", "no")
 	unreachable.kill(t)
 	moved.run(t, "CLUSTER REPLICATE "+unreachable.id)
 	moved.kill(t)
@@ -53,6 +56,6 @@ func TestMovedReplicaRestarts(t *testing.T) {
 	moved.run(t, "CLUSTER REPLICATE "+former.id)
 	oracle.Eventually(t, "nodes.conf no longer marks the data", func() bool {
 		file, err := os.ReadFile(filepath.Join(moved.dir, "nodes.conf"))
-		return err == nil && !strings.Contains(string(file), "formerLineage")
+		return err == nil && !strings.Contains(string(file), former.c.Info(t, "master_replid"))
 	})
 }

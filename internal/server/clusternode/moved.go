@@ -1,6 +1,10 @@
 package clusternode
 
-import "vermilion/internal/replication"
+import (
+	"slices"
+
+	"vermilion/internal/replication"
+)
 
 // A replica that has moved to another shard must not be elected with its former shard's data. Its files may hold that
 // data even after it has synchronized, so nodes.conf records the lineage by which the data is recognized at startup.
@@ -12,17 +16,18 @@ func (m *Node) recordShardChange() {
 	ms := m.membership
 	ms.replicaRole.MarkShardChanged()
 	if lineage := ms.changes.Lineage(); lineage.Known() {
-		m.state.SetFormerLineage(lineage.String())
+		others := slices.DeleteFunc(m.state.FormerLineages(), m.sharesHistory) // this keeps one entry per shard
+		m.state.SetFormerLineages(append(others, lineage.String()))
 	}
 }
 
-// hasFormerData reports whether the dataset has a common history with the one that recordShardChange has marked.
+// hasFormerData reports whether the dataset has a common history with one that recordShardChange has marked.
 func (m *Node) hasFormerData() bool {
-	former := m.state.FormerLineage()
-	if former == "" {
-		return false
-	}
-	return replication.ParseLineage(former).Compare(m.membership.changes.Lineage()) != replication.Unrelated
+	return slices.ContainsFunc(m.state.FormerLineages(), m.sharesHistory)
+}
+
+func (m *Node) sharesHistory(lineage string) bool {
+	return replication.ParseLineage(lineage).Compare(m.membership.changes.Lineage()) != replication.Unrelated
 }
 
 // clearAcceptedLineage removes the mark if the data has turned out to be this shard's, because the master has the same
@@ -30,6 +35,6 @@ func (m *Node) hasFormerData() bool {
 func (m *Node) clearAcceptedLineage() {
 	ms := m.membership
 	if m.hasFormerData() && (!ms.engine.IsReplica() || !ms.replicaRole.IsOutdated()) {
-		m.state.SetFormerLineage("")
+		m.state.SetFormerLineages(slices.DeleteFunc(m.state.FormerLineages(), m.sharesHistory))
 	}
 }

@@ -477,7 +477,7 @@ func (m *Node) applyChange(w *keyspace.Worker) {
 		defer w.SetScope(nil)()
 	}
 	if ms.engine.IsReplica() && m.state.Self.Is(cluster.Master) {
-		m.state.ReconcileForeignKeys(ms.populatedSlots())
+		m.state.ReconcileAfterPromotion(ms.populatedSlots())
 	}
 	m.published.Store(nil)
 	flush, lost := m.state.TakeChange()

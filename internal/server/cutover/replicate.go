@@ -240,9 +240,16 @@ func parseRedisTask(c *command.Ctx) func(*cluster.State) {
 	if len(c.Args) != 5 || !c.Is(3, "asm-task") {
 		return nil
 	}
-	slots, _, isImport := layout.ParseRedisImport(string(c.Args[4]))
+	slots, state, isImport := layout.ParseRedisImport(string(c.Args[4]))
 	if !isImport {
 		return nil
 	}
-	return hideSlotsFunc(slots)
+	if state != "completed" && state != "failed" && state != "canceled" {
+		return hideSlotsFunc(slots)
+	}
+	return func(s *cluster.State) { // the master replicates the deletion of any keys that it does not keep
+		stale := s.Stale()
+		stale.RemoveAll(&slots)
+		s.SetStale(stale)
+	}
 }
