@@ -52,9 +52,10 @@ func (w *Writer) LongString(text object.LongText) error {
 // measure returns the size of text in bytes and, if compress is true, its compressed size. If the compressed size is at
 // most maxKeptBlocks, the compressed text is left in w.long.packed.
 func (w *Writer) measure(text object.LongText, compress bool) (size, packedSize int64) {
-	if compress {
-		w.long.packed = slices.Grow(w.long.packed[:0], maxKeptBlocks+maxPackedBlock)
+	if compress && w.long.packed == nil {
+		w.long.packed = make([]byte, 0, maxKeptBlocks+maxPackedBlock)
 	}
+	w.long.packed = w.long.packed[:0]
 	w.eachBlock(text, func(block []byte) {
 		size += int64(len(block))
 		if compress {
