@@ -119,6 +119,16 @@ func (db *DB) Len() int {
 	return int(n)
 }
 
+// isEmpty reports whether the database has no keys. The gate must be held exclusively.
+func (db *DB) isEmpty() bool {
+	for i := range db.counts {
+		if db.counts[i].tables[keyTable].entries != 0 {
+			return false
+		}
+	}
+	return true
+}
+
 // Volatile returns the number of keys with an expiry. It locks the stripes one at a time.
 func (db *DB) Volatile(w *Worker) (n int) {
 	db.readStripes(w, func(i int) { n += db.counts[i].tables[expiryTable].entries })

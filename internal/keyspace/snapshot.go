@@ -83,7 +83,11 @@ func (s *Space) BeginSnapshot(sink SnapshotSink) *Snapshot {
 	sn := &Snapshot{s: s, sink: sink, bit: s.snapshotBit, arenas: s.arenas()}
 	for _, db := range s.dbs {
 		db.origin = db.Index
-		sn.partitions = append(sn.partitions, db.partitions)
+		partitions := db.partitions
+		if db.isEmpty() { // in a cluster, even an unused database has 16,384 partitions
+			partitions = nil
+		}
+		sn.partitions = append(sn.partitions, partitions)
 	}
 	s.snapshot = sn
 	return sn
@@ -109,7 +113,7 @@ func (sn *Snapshot) captureAll(w *Worker, afterStep func() bool) bool {
 			}
 		}
 	}
-	return true
+	return afterStep() // there may have been no step
 }
 
 // step captures entries at cursor in partition i of a database. It returns the next cursor and whether there is more.

@@ -379,3 +379,18 @@ func TestSecondSnapshotPanics(t *testing.T) {
 	}()
 	s.BeginSnapshot(&recordingSink{})
 }
+
+func TestSnapshotSkipsEmptyDatabases(t *testing.T) {
+	s, w := newSpace(t, 4, 16)
+	_, got := begin(t, s, w)
+	steps := 0
+	got.pace = func() bool {
+		steps++
+		return true
+	}
+	got.snapshot.Walk(w)
+	got.snapshot.End(w)
+	if steps != 1 {
+		t.Errorf("an empty keyspace took %d steps", steps)
+	}
+}

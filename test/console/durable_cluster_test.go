@@ -87,6 +87,7 @@ func TestDurableClusterChanges(t *testing.T) {
 	for _, n := range added.Nodes {
 		n.Start(t)
 	}
+	added.AwaitLeader(t)
 	p := visit(t, start(t, c.Shards[0].Nodes[0].Addr)+"#/topology")
 	p.click("Add a shard")
 	p.fill("dialog input", added.Nodes[0].Addr+"\r")
