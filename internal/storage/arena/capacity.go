@@ -24,10 +24,7 @@ const (
 
 // CanAlloc reports whether size more bytes fit, in one block or many, in addition to a command's usual overhead.
 func (a *Arena) CanAlloc(size int) bool {
-	if largeBlocksOnHeap && size >= minHeapBlock {
-		size = 0
-	}
-	n := unitsOf(size) + spareUnits
+	n := unitsNeeded(size) + spareUnits
 	if a.findRun(n) != 0 || a.canExtend(n) {
 		a.minSlabFree = 0
 		return true
@@ -46,10 +43,16 @@ func (a *Arena) CanAlloc(size int) bool {
 // CanAllocFromReserve is like CanAlloc but may use the reserve. It is for commands that add no data, and for data that
 // cannot be refused.
 func (a *Arena) CanAllocFromReserve(size int) bool {
-	if largeBlocksOnHeap && size >= minHeapBlock {
-		size = 0
+	return a.hasRun(unitsNeeded(size) + deletionUnits)
+}
+
+// unitsNeeded returns the number of units that size bytes take from the range. If large blocks are on the heap, a large
+// size may still include a block that is just too small for that.
+func unitsNeeded(size int) uint32 {
+	if largeBlocksOnHeap {
+		size = min(size, minHeapBlock)
 	}
-	return a.hasRun(unitsOf(size) + deletionUnits)
+	return unitsOf(size)
 }
 
 // MaxAllocated returns an upper bound on the size of any allocation so far, in bytes.
