@@ -158,7 +158,9 @@ func TestAdoptedSettingHoldsEviction(t *testing.T) {
 	setCompression(t, m, "yes")
 	m.Must(t, "SETRANGE", "too long to compress", "12000000", "x")
 	for _, decision := range []string{"CONFIG SET maxmemory-policy allkeys-lru", "FLUSHALL SYNC"} {
-		c := startReplica(t, master, "--maxmemory", "10mb", "--maxmemory-policy", "allkeys-lru")
+		// With a lower tenacity, writes are accepted if the search for compressible values takes too long.
+		c := startReplica(t, master, "--maxmemory", "10mb", "--maxmemory-policy", "allkeys-lru",
+			"--maxmemory-eviction-tenacity", "100")
 		c.Must(t, "REPLICAOF", "NO", "ONE")
 		if reply, err := c.Do("SET", "k", "v"); err != nil || !strings.Contains(reply.String(), "OOM") {
 			t.Fatalf("SET: %s, %v", reply, err)

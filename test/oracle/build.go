@@ -150,10 +150,15 @@ func goBuild(program, out string, flags []string) error {
 	return nil
 }
 
+// usesRaceDetector reports whether our server is built with the race detector.
+func usesRaceDetector() bool {
+	return slices.Contains(strings.Fields(os.Getenv("VERMILION_BUILD")), "-race")
+}
+
 // SkipUnderRaceDetector skips a test if our server is built with the race detector.
 func SkipUnderRaceDetector(t testing.TB, reason string) {
 	t.Helper()
-	if slices.Contains(strings.Fields(os.Getenv("VERMILION_BUILD")), "-race") {
+	if usesRaceDetector() {
 		t.Skipf("skipped under the race detector: %s", reason)
 	}
 }
