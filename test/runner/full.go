@@ -156,10 +156,8 @@ var commandSuites = []string{"test/differential", "test/crossfeature"}
 // raceNodes runs the multi-node suites under the race detector. It omits the soak test, because that test measures
 // resident memory, which the race detector inflates.
 func raceNodes(p *project, c campaigns) []phase {
-	// A suite with durable clusters runs up to 18 instrumented servers. Two on two cores starve each other's leaders.
-	parallel := fmt.Sprint("-p=", max(1, runtime.NumCPU()/2))
 	suites := p.blackBoxSuites().within(waitingSuites...).except(soakSuite)
-	return raceSuitePhases(p, suites, c, parallel)
+	return raceSuitePhases(p, suites, c)
 }
 
 func raceCommands(p *project, c campaigns) []phase {
@@ -170,10 +168,12 @@ func raceSuites(p *project, c campaigns) []phase {
 	return raceSuitePhases(p, p.blackBoxSuites().except(waitingSuites...).except(commandSuites...), c)
 }
 
-func raceSuitePhases(p *project, suites packageSet, c campaigns, flags ...string) []phase {
+func raceSuitePhases(p *project, suites packageSet, c campaigns) []phase {
+	// A suite with durable clusters runs up to 18 instrumented servers. Two on two cores starve each other's leaders.
+	parallel := fmt.Sprint("-p=", max(1, runtime.NumCPU()/2))
 	checked := p.server("checked", checkedBuild)
 	checked.suiteFlags = checkedBuild
-	run := c.scaled(raceFactor).suites(checked, suites, append([]string{"-p=2"}, flags...)...)
+	run := c.scaled(raceFactor).suites(checked, suites, parallel)
 	return []phase{
 		{name: "install", run: install},
 		{name: "build", run: checked.build},
