@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -51,9 +52,53 @@ type Holder struct {
 	Keys int
 }
 
-// largestHolder returns the first holder with the most keys.
-func largestHolder(holders []Holder) *Node {
-	return slices.MaxFunc(holders, func(a, b Holder) int { return a.Keys - b.Keys }).Node
+// chooseOwner returns the master to which the keys of a slot move. Unlike in redis-cli, the number of keys does not
+// matter: it says nothing about which are current, and it changes between two attempts at the same repair.
+func chooseOwner(slot int, masters []Holder) *Node {
+	return slices.MaxFunc(masters, func(a, b Holder) int {
+		return cmp.Or(cmp.Compare(a.claim(slot), b.claim(slot)), cmp.Compare(a.Epoch, b.Epoch))
+	}).Node
+}
+
+// A claim is the reason for which a master might become the owner of a slot. Greater values take precedence.
+type claim int
+
+const (
+	noClaim claim = iota
+	hasKeys
+	ownsAndMigrates
+	owns
+)
+
+func (h Holder) claim(slot int) claim {
+	_, isMigrating := openPeer(h.Migrating, slot)
+	switch {
+	case h.Slots.Has(slot) && isMigrating:
+		return ownsAndMigrates
+	case h.Slots.Has(slot):
+		return owns
+	case h.Keys > 0:
+		return hasKeys
+	}
+	return noClaim
+}
+
+// clearOwner returns the only master that owns a slot. It returns nil if there is none, or if another master has keys
+// in the slot that no migration from the owner accounts for.
+func clearOwner(slot int, masters []Holder) *Node {
+	owner := chooseOwner(slot, masters)
+	if !owner.Slots.Has(slot) {
+		return nil
+	}
+	target, _ := openPeer(owner.Migrating, slot)
+	for _, m := range Owners(slot, masters) {
+		_, isImporting := openPeer(m.Importing, slot)
+		isTarget := isImporting && m.ID == target && !m.Slots.Has(slot)
+		if m.Node != owner && !isTarget {
+			return nil
+		}
+	}
+	return owner
 }
 
 // steps accumulates the plan for one slot.
@@ -70,8 +115,8 @@ func (s *steps) add(action Action, node, to *Node) {
 	s.list = append(s.list, Step{Action: action, Slot: s.slot, Node: node, To: to})
 }
 
-// Cover plans the assignment of uncovered slots, which are slots without an owner. Each slot goes to the master with
-// the most keys in it, and the other masters' keys move there. If a slot has no keys, the fallback function chooses the
+// Cover plans the assignment of uncovered slots, which are slots without an owner. Each slot goes to a master that
+// has keys in it, and the other masters' keys move there. If a slot has no keys, the fallback function chooses the
 // master. The key moves come last, because nodes refuse to migrate keys while any slot is uncovered.
 func Cover(slots *Slots, masters map[int][]Holder, fallback func(slot int) *Node) (cover []Step) {
 	var move []Step
@@ -81,7 +126,7 @@ func Cover(slots *Slots, masters map[int][]Holder, fallback func(slot int) *Node
 		if len(holders) == 0 {
 			holders = []Holder{{Node: fallback(slot)}}
 		}
-		owner := largestHolder(holders)
+		owner := chooseOwner(slot, holders)
 		if len(holders) > 1 {
 			s.printf(Info, ">>> Covering slot %d moving keys to %s\n", slot, owner.Addr())
 		} else {
@@ -110,16 +155,11 @@ func (s *steps) gather(from Holder, owner *Node) {
 	s.add(SetStable, from.Node, nil)
 }
 
-// FixOwners plans the repair of a slot that several masters own or have keys in. Unlike in redis-cli, a master that
-// does not claim the slot never takes it from one that does, because its keys may be outdated.
+// FixOwners plans the repair of a slot that several masters own or have keys in.
 func FixOwners(slot int, masters []Holder) []Step {
 	s := &steps{slot: slot}
 	s.printf(Info, ">>> Fixing multiple owners for slot %d...\n", slot)
-	candidates := slices.DeleteFunc(slices.Clone(masters), func(m Holder) bool { return !m.Slots.Has(slot) })
-	if len(candidates) == 0 {
-		candidates = masters
-	}
-	owner := largestHolder(candidates)
+	owner := chooseOwner(slot, masters)
 	s.printf(Info, ">>> Setting slot %d owner: %s\n", slot, owner.Addr())
 	for _, m := range masters {
 		if m.Node != owner {
@@ -140,8 +180,8 @@ func Owners(slot int, masters []Holder) []Holder {
 	return slices.DeleteFunc(slices.Clone(masters), func(m Holder) bool { return !m.Slots.Has(slot) && m.Keys == 0 })
 }
 
-// FixOpen plans the repair of a slot that was left in migrating or importing state. It completes or rolls back the
-// migration, depending on where the keys are.
+// FixOpen plans the repair of a slot that was left in migrating or importing state. It completes a migration that
+// both nodes have recorded, so that clients can reach every key meanwhile. Otherwise the keys move to the owner.
 func FixOpen(slot int, masters []Holder) []Step {
 	s := &steps{slot: slot}
 	owners := Owners(slot, masters)
@@ -150,14 +190,11 @@ func FixOpen(slot int, masters []Holder) []Step {
 			s.printf(Warning, "*** Found keys about slot %d in non-owner node %s!\n", slot, m.Addr())
 		}
 	}
-	var owner *Node // nil unless the owner is unambiguous
-	if len(owners) == 1 && owners[0].Slots.Has(slot) {
-		owner = owners[0].Node
-	}
+	owner := clearOwner(slot, masters)
 	migrating, importing := s.classifyOpen(masters, owner)
 	if owner == nil {
-		s.printf(Info, ">>> No single clear owner for the slot, selecting an owner by # of keys...\n")
-		owner = largestHolder(masters)
+		s.printf(Info, ">>> No single clear owner for the slot, selecting an owner by claim and config epoch...\n")
+		owner = chooseOwner(slot, masters)
 		s.printf(Warning, "*** Configuring %s as the slot owner\n", owner.Addr())
 		migrating, importing = nil, without(importing, owner)
 		for _, m := range owners {

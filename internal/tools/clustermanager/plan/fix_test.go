@@ -121,6 +121,12 @@ func TestFixOpen(t *testing.T) {
 			return
 		}
 		steps := FixOpen(slot, w.holders())
+		isOwned := slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.Slots.Has(slot) })
+		for _, s := range steps {
+			if isOwned && s.Action == ForceOwner && !s.Node.Slots.Has(slot) {
+				t.Fatalf("%s: the slot goes to a master whose keys may be outdated", w.name)
+			}
+		}
 		w.runSteps(steps)
 		w.check(keys, steps)
 	})
@@ -148,4 +154,18 @@ func TestFixOwnersAndCover(t *testing.T) {
 		w.runSteps(steps)
 		w.check(keys, steps)
 	})
+}
+
+// Any other repair would hide some keys from clients while it runs.
+func TestFixOpenCompletesMigration(t *testing.T) {
+	source := &Node{ID: "source", Migrating: []OpenSlot{{slot, "target"}}}
+	target := &Node{ID: "target", Importing: []OpenSlot{{slot, "source"}}}
+	source.Slots.Add(slot)
+	for _, moved := range []int{0, 1, 9, 10} {
+		steps := FixOpen(slot, []Holder{{source, 10 - moved}, {target, moved}})
+		steps = slices.DeleteFunc(steps, func(s Step) bool { return s.Action == Print })
+		if !slices.Equal(steps, []Step{{Action: MoveSlot, Slot: slot, Node: source, To: target}}) {
+			t.Errorf("after %d keys have moved: %+v", moved, steps)
+		}
+	}
 }
