@@ -248,7 +248,7 @@ func (sv *server) step(name string, next func()) {
 func (sv *server) export(g *slotGroup, to *server) {
 	source := sv.s.Self.ID
 	if sv.busy || !to.Up() || sv.s.Layout().CheckExportTo(&g.slots, to.s.Self.ID) != nil ||
-		to.do(func(s *State) error { return s.BeginImport(&g.slots, source) }) != nil {
+		to.do(func(s *State) error { return s.BeginImport(&g.slots, source, func(int) int { return 0 }) }) != nil {
 		return
 	}
 	sv.mw.started++

@@ -169,3 +169,26 @@ func TestOutdatedKeysAreDeleted(t *testing.T) {
 		}
 	}
 }
+
+// The commands of --cluster fix open a slot with kept keys, whether the slot has an owner or not.
+func TestRepairOfKeptKeys(t *testing.T) {
+	for _, isCovered := range []bool{true, false} {
+		w := newWorld(t, 1, 3, 0)
+		owner, holder := w.nodes[0], w.nodes[1]
+		slots := []Range{{From: movedSlot, To: movedSlot}}
+		open := SetSlotRequest{Action: SlotImporting, Slot: movedSlot, Node: owner.s.Self.ID, HasKeys: true}
+		if !isCovered {
+			holder.must(holder.s.DeleteSlots(slots))
+		}
+		holder.s.ReconcileAfterPromotion([]int{movedSlot})
+		if holder.s.SetSlot(open) == nil {
+			t.Fatal("an import exposes keys that may be outdated")
+		}
+		if isCovered {
+			holder.must(holder.s.DeleteSlots(slots))
+			w.Run(time.Minute) // gossip may restore the owner before the next command arrives
+		}
+		holder.must(holder.setSlot(SlotNode, owner, false))
+		holder.must(holder.s.SetSlot(open))
+	}
+}

@@ -11,6 +11,12 @@ import "slices"
 
 const errStaleSlotFormat = "Slot %d has stale keys that are still being deleted"
 
+// foreignKeysAdvice follows a message about keys in slots that this node does not serve.
+const foreignKeysAdvice = "They may be outdated, or the only copies. Delete them with TRIMSLOTS, or move them to " +
+	"their owner with Vermilion's redis-cli --cluster fix <node> --cluster-search-multiple-owners"
+
+const errForeignKeysFormat = "The target already has keys in slot %d. " + foreignKeysAdvice
+
 // Stale returns the slots whose keys on this node are invalid because another node serves them.
 func (s *State) Stale() SlotSet { return s.stale }
 
@@ -39,9 +45,15 @@ func (s *State) SetStale(slots SlotSet) {
 }
 
 // BeginImport marks slots as stale because their keys are about to arrive from their current owner, the node sourceID.
-func (s *State) BeginImport(slots *SlotSet, sourceID string) error {
+// It fails if that would condemn keys that are not stale yet. numKeys returns this node's number of keys in a slot.
+func (s *State) BeginImport(slots *SlotSet, sourceID string, numKeys func(slot int) int) error {
 	if err := s.buildLayout().CheckImportStart(slots, sourceID); err != nil {
 		return err
+	}
+	for slot := range slots.All() {
+		if !s.stale.Has(slot) && numKeys(slot) != 0 {
+			return refuse(errForeignKeysFormat, slot)
+		}
 	}
 	s.stale.AddAll(slots)
 	s.changed = true
@@ -88,7 +100,8 @@ func (s *State) ReconcileAfterPromotion(slots []int) {
 //
 // The keys become stale if this node has recorded that it gave the slot up: they come from an outdated file, or the
 // former master failed before deleting them. All others are kept, because they may be the only copies. For example, a
-// Redis master does not tell its replicas about key-by-key imports.
+// Redis master does not tell its replicas about key-by-key imports. Their slots cannot be imported until the operator
+// decides, because that could bring deleted keys back.
 func (s *State) reconcileForeignKeys(slots []int) {
 	var kept SlotSet
 	for _, slot := range slots {
@@ -105,10 +118,10 @@ func (s *State) reconcileForeignKeys(slots []int) {
 		}
 	}
 	if kept != (SlotSet{}) {
-		s.log.Warningf("Keeping the keys in %d slots that this node does not serve (%.200s). They may be outdated, or "+
-			"the only copies. Delete them with TRIMSLOTS, or move them to their owner with Vermilion's redis-cli "+
-			"--cluster fix <node> --cluster-search-multiple-owners.", kept.Len(), appendSlots(nil, &kept))
+		s.log.Warningf("Keeping the keys in %d slots that this node does not serve (%.200s). %s.",
+			kept.Len(), appendSlots(nil, &kept), foreignKeysAdvice)
 	}
+	s.undecided = kept
 	s.finish()
 }
 

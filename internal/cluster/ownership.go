@@ -31,6 +31,7 @@ func (s *State) setImporting(slot int, from *Node) {
 	if from != nil {
 		s.stale.Remove(slot) // a replica may still have the mark of a failed atomic import
 		s.disowned.Remove(slot)
+		s.undecided.Remove(slot)
 	}
 	s.setMoving(s.importing, slot, from)
 }
@@ -73,8 +74,9 @@ func (s *State) clearOpenSlots() {
 // assignSlot makes n the owner of an unassigned slot.
 func (s *State) assignSlot(n *Node, slot int) {
 	s.slots[slot] = n
-	if s.disowned.Has(slot) && s.Self != nil && n == s.Self.primary() {
+	if s.Self != nil && n == s.Self.primary() {
 		s.disowned.Remove(slot)
+		s.undecided.Remove(slot)
 	}
 	if !n.Slots.Has(slot) {
 		n.Slots.Add(slot)

@@ -57,11 +57,14 @@ func (s *State) validateSetSlot(req SetSlotRequest) (*Node, error) {
 		errFormat = "I don't know about node %s"
 	}
 	n, err := s.lookup(req.Node, errFormat)
+	exposesKeys := (req.Action == SlotImporting || n == s.Self) && s.Self.Is(Master)
 	switch {
 	case err != nil:
 		return nil, err
-	case (req.Action == SlotImporting || n == s.Self) && s.Self.Is(Master) && s.stale.Has(req.Slot):
+	case exposesKeys && s.stale.Has(req.Slot):
 		return nil, refuse(errStaleSlotFormat, req.Slot)
+	case exposesKeys && s.undecided.Has(req.Slot) && req.HasKeys:
+		return nil, refuse(errForeignKeysFormat, req.Slot)
 	case n.Is(Replica) && (s.Self.Is(Master) || req.Action == SlotNode):
 		// A replica accepts MIGRATING and IMPORTING even if n appears to be a replica. The request comes from its
 		// master, which may already know that n has been promoted.
@@ -127,6 +130,9 @@ func (s *State) setSlotOwner(req SetSlotRequest, n *Node) {
 	me, primary := s.Self, s.Self.primary()
 	if !req.HasKeys {
 		s.setMigrating(slot, nil)
+	}
+	if s.slots[slot] == nil {
+		s.undecided.Remove(slot) // --cluster fix begins with this command if the slot is uncovered
 	}
 	wasOurs := s.slots[slot] == primary && primary != nil
 	s.unassignSlot(slot)

@@ -150,6 +150,20 @@ func TestForeignKeys(t *testing.T) {
 	if n := stored(t, successor); n != 1 {
 		t.Fatalf("the promoted replica has %d keys, want the only copy of {b}", n)
 	}
+	const refusal = "already has keys in slot 3300"
+	for action, id := range map[string]string{"IMPORTING": target.id, "NODE": successor.id} {
+		if reply, _ := successor.c.Do("CLUSTER", "SETSLOT", "3300", action, id); !strings.Contains(reply.String(), refusal) {
+			t.Fatalf("SETSLOT %s makes the key visible: %v", action, reply)
+		}
+	}
+	refused := string(successor.c.Must(t, "CLUSTER", "MIGRATION", "IMPORT", "3300", "3300").Text)
+	oracle.Eventually(t, "the atomic import is refused", func() bool {
+		return strings.Contains(successor.c.Must(t, "CLUSTER", "MIGRATION", "STATUS", "ID", refused).String(), refusal)
+	})
+	successor.run(t, "CLUSTER MIGRATION CANCEL ALL")
+	if stored(t, successor) != 1 {
+		t.Fatal("the import has deleted the only copy of {b}")
+	}
 	successor.run(t, "TRIMSLOTS RANGES 1 3300 3300")
 	oracle.Eventually(t, "TRIMSLOTS deletes the key", func() bool { return stored(t, successor) == 0 })
 

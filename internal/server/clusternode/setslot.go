@@ -95,6 +95,7 @@ func parseSetSlot(c *command.Ctx) (req cluster.SetSlotRequest, deadline int64, o
 	if req.Slot, ok = slotArg(c, 2, errSlot); !ok {
 		return req, 0, false
 	}
+	req.HasKeys = c.W.Space().SlotLen(req.Slot) != 0
 	firstOptionIndex := 5
 	switch {
 	case c.Is(3, "migrating"):
@@ -102,7 +103,7 @@ func parseSetSlot(c *command.Ctx) (req cluster.SetSlotRequest, deadline int64, o
 	case c.Is(3, "importing"):
 		req.Action = cluster.SlotImporting
 	case c.Is(3, "node"):
-		req.Action, req.HasKeys = cluster.SlotNode, c.W.Space().SlotLen(req.Slot) != 0
+		req.Action = cluster.SlotNode
 	case c.Is(3, "stable"):
 		req.Action, firstOptionIndex = cluster.SlotStable, 4
 	default:

@@ -75,7 +75,7 @@ func (p *protocol) Handler(subcommand string) engine.Handler {
 func (p *protocol) BeginExport(*keyspace.Worker, *slotmigration.Move) error { return nil }
 
 func (p *protocol) PrepareImport(w *keyspace.Worker, slots *layout.SlotSet, source string) (err error) {
-	p.member.Node.Apply(w, func(s *cluster.State) { err = s.BeginImport(slots, source) })
+	p.member.Node.Apply(w, func(s *cluster.State) { err = s.BeginImport(slots, source, p.engine.Space.SlotLen) })
 	return err
 }
 
