@@ -247,7 +247,6 @@ func (m *Manager) cover(uncovered plan.Slots) error {
 	for i, kind := range []struct{ what, question string }{
 		{"have no keys across the cluster", "Fix these slots by covering with a random node?"},
 		{"have keys in just one node", "Fix these slots by covering with those nodes?"},
-		{"have keys in multiple nodes", "Fix these slots by moving keys into a single node?"},
 	} {
 		if kinds[i].Len() == 0 {
 			continue
@@ -264,9 +263,7 @@ func (m *Manager) cover(uncovered plan.Slots) error {
 			continue
 		}
 		for _, s := range steps {
-			// If slots have keys on several masters (i == 2), do not allow cancellation, because it would leave keys on
-			// masters that do not own the slot.
-			if s.Action == plan.ForceOwner && i < 2 {
+			if s.Action == plan.ForceOwner {
 				if err := m.checkCanceled(); err != nil {
 					return err
 				}
@@ -276,6 +273,11 @@ func (m *Manager) cover(uncovered plan.Slots) error {
 			}
 		}
 		fixed += kinds[i].Len()
+	}
+	if kinds[2].Len() > 0 {
+		return failf("[ERR] The following uncovered slots have keys in multiple nodes:\n%s\n"+
+			"Run CLUSTER ADDSLOTS on the master whose keys are current. Then delete the others' keys with TRIMSLOTS, "+
+			"or move them with fix --cluster-search-multiple-owners.", kinds[2].String())
 	}
 	if fixed == 0 {
 		return errReported

@@ -103,9 +103,18 @@ func (m *Manager) moveSlot(slot int, src, dst *plan.Node, verbose bool) error {
 	if err != nil {
 		return err
 	}
+	// retry while the target is still deleting keys left from an earlier time when it owned the slot
+	m.poll(30*time.Second, func() bool {
+		err = m.setSlot(dst, slot, "IMPORTING", src)
+		return !strings.Contains(errorReply(err), "are still being deleted")
+	})
+	if err != nil {
+		return err
+	}
 	if err := m.migrateSlot(slot, src, dst, multiDB, verbose); err != nil {
-		return fmt.Errorf("%w\n*** Slot %d may be left open, with keys in both nodes. --cluster fix closes it", err,
-			slot)
+		return fmt.Errorf("%w\n*** Slot %d may be left open, with keys in both nodes. --cluster fix closes it. To "+
+			"make it move the keys back, first stop the slot's clients and run CLUSTER SETSLOT %[2]d STABLE on %s",
+			err, slot, src.Addr())
 	}
 	// Announce the new owner to the other masters. Gossip would inform them eventually, but until then they would
 	// redirect clients to the old owner.
@@ -126,25 +135,16 @@ func (m *Manager) moveSlot(slot int, src, dst *plan.Node, verbose bool) error {
 	return nil
 }
 
-// migrateSlot performs the steps of moveSlot that involve only the source and the target. multiDB is set if they have
+// migrateSlot moves a slot that the target is importing, without telling other nodes. multiDB is set if the nodes have
 // more than one database.
 func (m *Manager) migrateSlot(slot int, src, dst *plan.Node, multiDB, verbose bool) error {
 	if verbose {
 		m.printMove(slot, src, dst)
 	}
-	var err error
-	// retry while the target is still deleting keys left from an earlier time when it owned the slot
-	m.poll(30*time.Second, func() bool {
-		err = m.setSlot(dst, slot, "IMPORTING", src)
-		return !strings.Contains(errorReply(err), "are still being deleted")
-	})
-	if err != nil {
-		return err
-	}
 	if err := m.setSlot(src, slot, "MIGRATING", dst); err != nil {
 		return err
 	}
-	err = m.moveKeys(slot, src, dst, multiDB, verbose)
+	err := m.moveKeys(slot, src, dst, multiDB, verbose)
 	if verbose {
 		m.Out.WriteByte('\n')
 	}
@@ -244,7 +244,8 @@ func (m *Manager) replaceKeys(db int, src, dst *plan.Node, keys []string) error 
 		if len(different) > 0 {
 			return failf("*** Found %d key(s) in both source node and target node having different values.\n"+
 				"    Source node: %s\n    Target node: %s\n    Keys(s):\n    - %s\n"+
-				"Delete the unwanted copies, or use --cluster-replace to keep the values of the source node.",
+				"Either value may be the current one. Delete the unwanted copies (send ASKING first on a node that "+
+				"imports the slot), or use --cluster-replace to keep the values of the source node.",
 				len(different), src.Addr(), dst.Addr(), strings.Join(different, "\n    - "))
 		}
 	}

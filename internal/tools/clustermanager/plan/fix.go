@@ -115,35 +115,21 @@ func (s *steps) add(action Action, node, to *Node) {
 	s.list = append(s.list, Step{Action: action, Slot: s.slot, Node: node, To: to})
 }
 
-// Cover plans the assignment of uncovered slots, which are slots without an owner. Each slot goes to a master that
-// has keys in it, and the other masters' keys move there. If a slot has no keys, the fallback function chooses the
-// master. The key moves come last, because nodes refuse to migrate keys while any slot is uncovered.
-func Cover(slots *Slots, masters map[int][]Holder, fallback func(slot int) *Node) (cover []Step) {
-	var move []Step
-	for slot := range slots.All() {
-		s := &steps{slot: slot}
-		holders := slices.DeleteFunc(slices.Clone(masters[slot]), func(h Holder) bool { return h.Keys == 0 })
-		if len(holders) == 0 {
-			holders = []Holder{{Node: fallback(slot)}}
-		}
-		owner := chooseOwner(slot, holders)
-		if len(holders) > 1 {
-			s.printf(Info, ">>> Covering slot %d moving keys to %s\n", slot, owner.Addr())
+// Cover plans the assignment of uncovered slots, which are slots without an owner. At most one master may have keys in
+// each slot, and the slot goes to that master. If a slot has no keys, the fallback function chooses the master.
+func Cover(slots *Slots, masters map[int][]Holder, fallback func(slot int) *Node) []Step {
+	var s steps
+	for s.slot = range slots.All() {
+		var owner *Node
+		if holders := Owners(s.slot, masters[s.slot]); len(holders) > 0 {
+			owner = holders[0].Node
 		} else {
-			s.printf(Info, ">>> Covering slot %d with %s\n", slot, owner.Addr())
+			owner = fallback(s.slot)
 		}
+		s.printf(Info, ">>> Covering slot %d with %s\n", s.slot, owner.Addr())
 		s.add(ForceOwner, owner, nil)
-		cover = append(cover, s.list...)
-		s.list = nil
-		for _, h := range holders {
-			if h.Node != owner {
-				s.add(Release, h.Node, owner)
-				s.gather(h, owner)
-			}
-		}
-		move = append(move, s.list...)
 	}
-	return append(cover, move...)
+	return s.list
 }
 
 // gather adds the steps for a master that has given up the slot: its keys move to the owner, and its slot state is
@@ -159,6 +145,7 @@ func (s *steps) gather(from Holder, owner *Node) {
 func FixOwners(slot int, masters []Holder) []Step {
 	s := &steps{slot: slot}
 	s.printf(Info, ">>> Fixing multiple owners for slot %d...\n", slot)
+	masters = Owners(slot, masters)
 	owner := chooseOwner(slot, masters)
 	s.printf(Info, ">>> Setting slot %d owner: %s\n", slot, owner.Addr())
 	for _, m := range masters {
@@ -184,6 +171,7 @@ func Owners(slot int, masters []Holder) []Holder {
 // both nodes have recorded, so that clients can reach every key meanwhile. Otherwise the keys move to the owner.
 func FixOpen(slot int, masters []Holder) []Step {
 	s := &steps{slot: slot}
+	masters = s.withoutBystanders(masters)
 	owners := Owners(slot, masters)
 	for _, m := range owners {
 		if !m.Slots.Has(slot) {
@@ -220,6 +208,31 @@ func FixOpen(slot int, masters []Holder) []Step {
 		s.add(SetStable, owner, nil)
 	}
 	return s.list
+}
+
+// withoutBystanders removes the masters that have keys in an owned slot, but take no part in its migration. Their keys
+// may be outdated, so only FixOwners moves them.
+func (s *steps) withoutBystanders(masters []Holder) []Holder {
+	if !slices.ContainsFunc(masters, func(m Holder) bool { return m.Slots.Has(s.slot) }) {
+		return masters
+	}
+	involved := make(map[string]bool)
+	for _, m := range masters {
+		if peer, isOpen := openPeer(slices.Concat(m.Migrating, m.Importing), s.slot); isOpen {
+			involved[m.ID] = true
+			involved[peer] = true
+		}
+	}
+	var remaining []Holder
+	for _, m := range masters {
+		if m.claim(s.slot) == hasKeys && !involved[m.ID] {
+			s.printf(Warning, "*** %s has keys in slot %d that may be outdated. TRIMSLOTS deletes them, and "+
+				"--cluster-search-multiple-owners moves them to the owner.\n", m.Addr(), s.slot)
+			continue
+		}
+		remaining = append(remaining, m)
+	}
+	return remaining
 }
 
 // classifyOpen returns the masters on which the slot is migrating and those on which it is importing, and adds steps

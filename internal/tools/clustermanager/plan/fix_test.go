@@ -3,6 +3,7 @@ package plan
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -128,6 +129,9 @@ func TestFixOpen(t *testing.T) {
 			}
 		}
 		w.runSteps(steps)
+		if slices.ContainsFunc(steps, func(s Step) bool { return strings.Contains(s.Text, "may be outdated") }) {
+			w.runSteps(FixOwners(slot, w.holders()))
+		}
 		w.check(keys, steps)
 	})
 }
@@ -139,6 +143,8 @@ func TestFixOwnersAndCover(t *testing.T) {
 		}
 		var steps []Step
 		switch owned := slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.Slots.Has(slot) }); {
+		case !owned && len(Owners(slot, w.holders())) > 1:
+			return // the operator chooses the owner
 		case !owned:
 			var slots Slots
 			slots.Add(slot)
@@ -162,7 +168,7 @@ func TestFixOpenCompletesMigration(t *testing.T) {
 	target := &Node{ID: "target", Importing: []OpenSlot{{slot, "source"}}}
 	source.Slots.Add(slot)
 	for _, moved := range []int{0, 1, 9, 10} {
-		steps := FixOpen(slot, []Holder{{source, 10 - moved}, {target, moved}})
+		steps := FixOpen(slot, []Holder{{source, 10 - moved}, {target, moved}, {&Node{ID: "bystander"}, moved % 2}})
 		steps = slices.DeleteFunc(steps, func(s Step) bool { return s.Action == Print })
 		if !slices.Equal(steps, []Step{{Action: MoveSlot, Slot: slot, Node: source, To: target}}) {
 			t.Errorf("after %d keys have moved: %+v", moved, steps)
