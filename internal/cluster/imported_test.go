@@ -170,25 +170,31 @@ func TestOutdatedKeysAreDeleted(t *testing.T) {
 	}
 }
 
-// The commands of --cluster fix open a slot with kept keys, whether the slot has an owner or not.
+// Only the commands of --cluster fix reopen a slot in which an aborted import has left keys.
 func TestRepairOfKeptKeys(t *testing.T) {
-	for _, isCovered := range []bool{true, false} {
-		w := newWorld(t, 1, 3, 0)
-		owner, holder := w.nodes[0], w.nodes[1]
-		slots := []Range{{From: movedSlot, To: movedSlot}}
-		open := SetSlotRequest{Action: SlotImporting, Slot: movedSlot, Node: owner.s.Self.ID, HasKeys: true}
-		if !isCovered {
-			holder.must(holder.s.DeleteSlots(slots))
-		}
-		holder.s.ReconcileAfterPromotion([]int{movedSlot})
-		if holder.s.SetSlot(open) == nil {
+	w := newWorld(t, 1, 3, 0)
+	owner, holder := w.nodes[0], w.nodes[1]
+	setSlot := func(action SlotAction, hasKeys bool) error {
+		req := SetSlotRequest{Action: action, Slot: movedSlot, Node: owner.s.Self.ID, HasKeys: hasKeys}
+		return holder.do(func(s *State) error { return s.SetSlot(req) })
+	}
+	holder.must(setSlot(SlotImporting, false))
+	for range 2 {
+		holder.must(setSlot(SlotImporting, true))
+		holder.must(setSlot(SlotStable, true))
+		if setSlot(SlotImporting, true) == nil {
 			t.Fatal("an import exposes keys that may be outdated")
 		}
-		if isCovered {
-			holder.must(holder.s.DeleteSlots(slots))
-			w.Run(time.Minute) // gossip may restore the owner before the next command arrives
-		}
-		holder.must(holder.setSlot(SlotNode, owner, false))
-		holder.must(holder.s.SetSlot(open))
+		holder.must(holder.do(func(s *State) error { return s.DeleteSlots([]Range{{From: movedSlot, To: movedSlot}}) }))
+		w.Run(time.Minute) // gossip may restore the owner before the next command arrives
+		holder.must(setSlot(SlotNode, true))
+		holder.must(setSlot(SlotImporting, true))
+	}
+	holder.must(setSlot(SlotStable, false))
+	restarted, err := load(string(holder.s.File()))
+	holder.must(err)
+	restarted.ReconcileWithKeys([]int{movedSlot})
+	if !restarted.stale.Has(movedSlot) {
+		t.Error("keys from a file that is older than the repair are kept")
 	}
 }

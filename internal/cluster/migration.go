@@ -100,8 +100,7 @@ func (s *State) ReconcileAfterPromotion(slots []int) {
 //
 // The keys become stale if this node has recorded that it gave the slot up: they come from an outdated file, or the
 // former master failed before deleting them. All others are kept, because they may be the only copies. For example, a
-// Redis master does not tell its replicas about key-by-key imports. Their slots cannot be imported until the operator
-// decides, because that could bring deleted keys back.
+// Redis master does not tell its replicas about key-by-key imports.
 func (s *State) reconcileForeignKeys(slots []int) {
 	var kept SlotSet
 	for _, slot := range slots {
@@ -121,8 +120,15 @@ func (s *State) reconcileForeignKeys(slots []int) {
 		s.log.Warningf("Keeping the keys in %d slots that this node does not serve (%.200s). %s.",
 			kept.Len(), appendSlots(nil, &kept), foreignKeysAdvice)
 	}
-	s.undecided = kept
 	s.finish()
+}
+
+// hasForeignKeys reports whether this node has keys in a slot of another node, and no import accounts for them. Opening
+// such a slot could bring deleted keys back. The exception is --cluster fix, which opens the slot to move the keys
+// away. It first resets the owner, with CLUSTER DELSLOTS or by assigning an uncovered slot.
+func (s *State) hasForeignKeys(req SetSlotRequest) bool {
+	owner := s.slots[req.Slot]
+	return req.HasKeys && owner != nil && owner != s.Self && s.importing[req.Slot] == nil && !s.released.Has(req.Slot)
 }
 
 // MarkTrimmed records that all keys of the given slots have been deleted from this node.

@@ -142,7 +142,7 @@ func (s *State) changeSlots(ranges []Range, add bool) error {
 				s.assignSlot(s.Self, slot)
 			} else {
 				s.unassignSlot(slot)
-				s.undecided.Remove(slot) // this is how --cluster fix begins to move the keys
+				s.released.Add(slot)
 			}
 		}
 	}

@@ -31,7 +31,7 @@ func (s *State) setImporting(slot int, from *Node) {
 	if from != nil {
 		s.stale.Remove(slot) // a replica may still have the mark of a failed atomic import
 		s.disowned.Remove(slot)
-		s.undecided.Remove(slot)
+		s.released.Remove(slot)
 	}
 	s.setMoving(s.importing, slot, from)
 }
@@ -76,7 +76,7 @@ func (s *State) assignSlot(n *Node, slot int) {
 	s.slots[slot] = n
 	if s.Self != nil && n == s.Self.primary() {
 		s.disowned.Remove(slot)
-		s.undecided.Remove(slot)
+		s.released.Remove(slot)
 	}
 	if !n.Slots.Has(slot) {
 		n.Slots.Add(slot)

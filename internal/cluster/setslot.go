@@ -63,14 +63,14 @@ func (s *State) validateSetSlot(req SetSlotRequest) (*Node, error) {
 		return nil, err
 	case exposesKeys && s.stale.Has(req.Slot):
 		return nil, refuse(errStaleSlotFormat, req.Slot)
-	case exposesKeys && s.undecided.Has(req.Slot) && req.HasKeys:
-		return nil, refuse(errForeignKeysFormat, req.Slot)
 	case n.Is(Replica) && (s.Self.Is(Master) || req.Action == SlotNode):
 		// A replica accepts MIGRATING and IMPORTING even if n appears to be a replica. The request comes from its
 		// master, which may already know that n has been promoted.
 		return nil, refuse("Target node is not a master")
 	case req.Action == SlotNode && n == s.Self && !mine && req.wasImporting && s.importing[req.Slot] == nil:
 		return nil, refuse("The import of hash slot %d has been canceled", req.Slot)
+	case exposesKeys && s.hasForeignKeys(req):
+		return nil, refuse(errForeignKeysFormat, req.Slot)
 	case req.Action == SlotNode && mine && n != s.Self && req.HasKeys:
 		return nil, refuse("Can't assign hashslot %d to a different node while I still hold keys for this hash slot.",
 			req.Slot)
@@ -103,12 +103,23 @@ func (s *State) SetSlot(req SetSlotRequest) error {
 		}
 		s.setSlotOwner(req, n)
 	default:
-		s.setMigrating(req.Slot, nil)
-		s.setImporting(req.Slot, nil)
+		s.closeSlot(req)
 	}
 	s.todo |= evaluate | save
 	s.finish()
 	return nil
+}
+
+// closeSlot implements CLUSTER SETSLOT STABLE.
+func (s *State) closeSlot(req SetSlotRequest) {
+	if s.importing[req.Slot] != nil {
+		s.todo |= sync // otherwise a crash would reopen the import
+		if s.Self.Is(Master) && s.slots[req.Slot] != s.Self && !req.HasKeys {
+			s.disowned.Add(req.Slot)
+		}
+	}
+	s.setMigrating(req.Slot, nil)
+	s.setImporting(req.Slot, nil)
 }
 
 // outrankSource tries to give this master an epoch with which its claim to an imported slot wins over that of the
@@ -132,7 +143,7 @@ func (s *State) setSlotOwner(req SetSlotRequest, n *Node) {
 		s.setMigrating(slot, nil)
 	}
 	if s.slots[slot] == nil {
-		s.undecided.Remove(slot) // --cluster fix begins with this command if the slot is uncovered
+		s.released.Add(slot)
 	}
 	wasOurs := s.slots[slot] == primary && primary != nil
 	s.unassignSlot(slot)

@@ -64,7 +64,7 @@ type State struct {
 	unclaimed SlotSet
 	stale     SlotSet // slots whose keys on this node are invalid; see Stale
 	disowned  SlotSet // slots of other nodes that are known to have no valid keys here; see reconcileForeignKeys
-	undecided SlotSet // slots whose keys reconcileForeignKeys has kept, until the operator deletes or moves them
+	released  SlotSet // slots whose owner the operator has reset; see hasForeignKeys
 
 	export      *Export // the slot handover in progress from this shard, or nil; see cutover.go
 	exportPhase ExportPhase
