@@ -70,7 +70,7 @@ func TestNocaseOracle(t *testing.T) {
 	}
 	slices.Sort(names)
 	matches := 0
-	for range 3000 {
+	for range 6000 { // enough to reach the minimum number of matches with any seed
 		pattern := []byte(names[r.IntN(len(names))])
 		for range 1 + r.IntN(3) {
 			i := r.IntN(len(pattern))
