@@ -198,3 +198,22 @@ func TestRepairOfKeptKeys(t *testing.T) {
 		t.Error("keys from a file that is older than the repair are kept")
 	}
 }
+
+// Permission to reopen a slot applies to the keys that the node had then, not to those of a later master.
+func TestReleaseEndsWithRole(t *testing.T) {
+	for name, change := range map[string]func(s *State, master *Node){
+		"reset":    func(s *State, _ *Node) { s.Reset(false) },
+		"demotion": (*State).follow,
+	} {
+		holder := newWorld(t, 1, 3, 0).nodes[1]
+		holder.must(holder.do(func(s *State) error {
+			owner := s.slots[movedSlot]
+			holder.must(s.DeleteSlots([]Range{{From: movedSlot, To: movedSlot}}))
+			change(s, owner)
+			if s.released.Has(movedSlot) {
+				t.Errorf("the slot may still be reopened after a %s", name)
+			}
+			return nil
+		}))
+	}
+}

@@ -45,7 +45,8 @@ func (s *State) SetStale(slots SlotSet) {
 }
 
 // BeginImport marks slots as stale because their keys are about to arrive from their current owner, the node sourceID.
-// It fails if that would condemn keys that are not stale yet. numKeys returns this node's number of keys in a slot.
+// It fails if a slot has keys that are not stale, because a failed import would delete them.
+// numKeys returns this node's number of keys in a slot.
 func (s *State) BeginImport(slots *SlotSet, sourceID string, numKeys func(slot int) int) error {
 	if err := s.buildLayout().CheckImportStart(slots, sourceID); err != nil {
 		return err

@@ -64,8 +64,9 @@ func (s *State) redirectOpenSlots(successor *Node) {
 	}
 }
 
-// clearOpenSlots clears the migrating and importing state of all slots.
+// clearOpenSlots clears the migrating and importing state of all slots, and the permissions to reopen them.
 func (s *State) clearOpenSlots() {
+	s.released = SlotSet{}
 	clear(s.migrating)
 	clear(s.importing)
 	s.changed = true
