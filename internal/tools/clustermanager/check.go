@@ -202,7 +202,7 @@ func (m *Manager) closeSlots(open []int) error {
 	for i, slot := range open {
 		repairs[i] = plan.FixOpen(slot, holders[slot])
 	}
-	if err := m.review(slices.Concat(repairs...)); err != nil {
+	if err := m.reviewRepair(slices.Concat(repairs...)); err != nil {
 		return err
 	}
 	for i, slot := range open {
@@ -308,7 +308,7 @@ func (m *Manager) searchOwners() error {
 	if err != nil {
 		return err
 	}
-	found := 0
+	var repairs []plan.Step
 	for _, slot := range all {
 		owners := plan.Owners(slot, holders[slot])
 		if len(owners) < 2 {
@@ -318,17 +318,19 @@ func (m *Manager) searchOwners() error {
 		for _, n := range owners {
 			m.logf(plan.Error, "    %s\n", n.Addr())
 		}
+		repairs = append(repairs, plan.FixOwners(slot, holders[slot])...)
+	}
+	if len(repairs) > 0 {
 		if !m.repair {
-			found++
-			continue
+			return errReported
 		}
-		if err := m.runSteps(plan.FixOwners(slot, holders[slot])); err != nil {
-			m.logf(plan.Error, "Failed to fix multiple owners for slot %d\n", slot)
+		if err := m.reviewRepair(repairs); err != nil {
 			return err
 		}
-	}
-	if found > 0 {
-		return errReported
+		if err := m.runSteps(repairs); err != nil {
+			m.logf(plan.Error, "Failed to fix multiple owners\n")
+			return err
+		}
 	}
 	m.logf(plan.Success, "[OK] No multiple owners found.\n")
 	return nil

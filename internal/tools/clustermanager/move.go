@@ -167,7 +167,15 @@ func (m *Manager) migrateSlot(slot int, src, dst *plan.Node, multiDB, verbose bo
 
 // moveKeys migrates all keys of a slot, in every database if multiDB is set.
 func (m *Manager) moveKeys(slot int, src, dst *plan.Node, multiDB, dots bool) error {
-	return m.eachDatabase([]*plan.Node{src, dst}, multiDB, func(db int) error {
+	nodes := []*plan.Node{src, dst}
+	if m.repair && !m.Replace {
+		// A conflict shows that one node's keys may all be outdated. Find it while the two sets are still separate.
+		err := m.eachDatabase(nodes, multiDB, func(int) error { return m.checkDuplicates(slot, src, dst) })
+		if err != nil {
+			return err
+		}
+	}
+	return m.eachDatabase(nodes, multiDB, func(db int) error {
 		return m.moveKeysInDB(db, slot, src, dst, dots)
 	})
 }
@@ -208,11 +216,17 @@ func (m *Manager) migrate(db int, src, dst *plan.Node, keys []string, replace bo
 		args = append(args, "REPLACE")
 	}
 	args = append(append(args, m.migrateAuth()...), "KEYS")
-	var err error
-	// Retry on CLUSTERDOWN. After a repair assigns the last uncovered slot, the cluster needs a moment to return to the
-	// ok state.
+	return m.whenClusterIsUp(func() error {
+		_, err := m.do(src, append(args, keys...)...)
+		return err
+	})
+}
+
+// whenClusterIsUp calls fn again while it fails with CLUSTERDOWN. After a repair assigns the last uncovered slot, the
+// cluster needs a moment to return to the ok state.
+func (m *Manager) whenClusterIsUp(fn func() error) (err error) {
 	m.poll(5*time.Second, func() bool {
-		_, err = m.do(src, append(args, keys...)...)
+		err = fn()
 		// Match anywhere in the text, because MIGRATE adds a prefix to an error that comes from the target.
 		return !strings.Contains(errorReply(err), "CLUSTERDOWN The cluster is down")
 	})
@@ -236,21 +250,33 @@ func (m *Manager) replaceKeys(db int, src, dst *plan.Node, keys []string) error 
 	m.logf(plan.Warning, "\n*** Target key exists\n")
 	if !m.Replace {
 		m.logf(plan.Warning, "*** Checking key values on both nodes...\n")
-		different, err := m.differingKeys(src, dst, keys)
-		if err != nil {
-			m.logf(plan.Error, "*** Value check failed!\n")
+		if err := m.checkSameValues(src, dst, keys); err != nil {
 			return err
-		}
-		if len(different) > 0 {
-			return failf("*** Found %d key(s) in both source node and target node having different values.\n"+
-				"    Source node: %s\n    Target node: %s\n    Keys(s):\n    - %s\n"+
-				"Either value may be the current one. Delete the unwanted copies (send ASKING first on a node that "+
-				"imports the slot), or use --cluster-replace to keep the values of the source node.",
-				len(different), src.Addr(), dst.Addr(), strings.Join(different, "\n    - "))
 		}
 	}
 	m.logf(plan.Warning, "*** Replacing target keys...\n")
 	return m.migrate(db, src, dst, keys, true)
+}
+
+// checkSameValues fails if one of the keys exists on both nodes with different values.
+func (m *Manager) checkSameValues(src, dst *plan.Node, keys []string) error {
+	var different []string
+	err := m.whenClusterIsUp(func() (err error) {
+		different, err = m.differingKeys(src, dst, keys)
+		return err
+	})
+	if err != nil {
+		m.logf(plan.Error, "*** Value check failed!\n")
+		return err
+	}
+	if len(different) > 0 {
+		return failf("*** Found %d key(s) in both source node and target node having different values.\n"+
+			"    Source node: %s\n    Target node: %s\n    Keys(s):\n    - %s\n"+
+			"Either value may be the current one. Delete the unwanted copies (send ASKING first on a node that "+
+			"imports the slot), or use --cluster-replace to keep the values of the source node.",
+			len(different), src.Addr(), dst.Addr(), strings.Join(different, "\n    - "))
+	}
+	return nil
 }
 
 // differingKeys returns the keys that exist on both nodes with different values.

@@ -55,18 +55,27 @@ func (m *Manager) review(steps []plan.Step) error {
 	return m.reviewChanges(changes...)
 }
 
-// reviewChanges submits changes to the Watcher, which may take minutes to answer. It fails if the topology has changed
-// meanwhile, because the plan is then stale. For example, a slot that had no owner may have been assigned to a master.
-// Giving that slot to another master, as planned, would make the first master delete the slot's keys.
+// reviewChanges submits changes to the Watcher, if there is one.
 func (m *Manager) reviewChanges(changes ...Change) error {
 	if m.Watcher == nil {
 		return nil
 	}
+	return m.awaitApproval(func() (bool, error) { return m.Watcher.Review(changes), nil })
+}
+
+// awaitApproval asks the user to accept a plan, which may take minutes. It also fails if the topology has changed
+// meanwhile, because the plan is then stale. For example, a slot that had no owner may have been assigned to a master.
+// Giving that slot to another master, as planned, would make the first master delete the slot's keys.
+func (m *Manager) awaitApproval(ask func() (accepted bool, err error)) error {
 	planned, err := m.topology()
 	if err != nil {
 		return err
 	}
-	if !m.Watcher.Review(changes) {
+	accepted, err := ask()
+	if err != nil {
+		return err
+	}
+	if !accepted {
 		return errReported
 	}
 	now, err := m.topology()

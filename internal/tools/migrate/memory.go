@@ -70,7 +70,7 @@ func checkMemory(to *client, demands map[string]demand, expansion float64, r *re
 		case withIndexes > free:
 			r.problem("with the search indexes, the restore needs about %d kB in %s, which has %d kB left; "+
 				indexAdvice, withIndexes/1000, host, free/1000)
-		case evicts(info) && (d.indexes.isUnknown || d.indexes.worst > free):
+		case info.Evicts() && (d.indexes.isUnknown || d.indexes.worst > free):
 			r.problem("%s could evict keys while it adds those that it has to the search indexes; "+
 				"set its maxmemory-policy to noeviction for the restore, "+indexAdvice, host)
 		}
@@ -79,11 +79,6 @@ func checkMemory(to *client, demands map[string]demand, expansion float64, r *re
 		}
 	}
 	return guard, nil
-}
-
-// evicts reports whether a server evicts keys when it is full, according to INFO memory.
-func evicts(info remote.Fields) bool {
-	return info.Int("maxmemory") > 0 && info["maxmemory_policy"] != "noeviction"
 }
 
 // freeMemory returns how many more bytes a server can use, according to INFO memory.

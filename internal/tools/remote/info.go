@@ -53,6 +53,9 @@ func (f Fields) Keys() (total int64) {
 	return total
 }
 
+// Evicts reports whether the fields of INFO memory describe a server that evicts keys when it is full.
+func (f Fields) Evicts() bool { return f.Int("maxmemory") > 0 && f["maxmemory_policy"] != "noeviction" }
+
 // ServesAsLeader reports whether the fields of INFO raft describe a leader that has taken over. Unlike raft_ready, this
 // stays true while the leader has paused its clients, which a tool may have asked for.
 func (f Fields) ServesAsLeader() bool { return f["raft_serves_as_leader"] == "1" }

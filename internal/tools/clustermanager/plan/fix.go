@@ -169,9 +169,16 @@ func Owners(slot int, masters []Holder) []Holder {
 
 // FixOpen plans the repair of a slot that was left in migrating or importing state. It completes a migration that
 // both nodes have recorded, so that clients can reach every key meanwhile. Otherwise the keys move to the owner.
+// If there is none and several masters have keys, the plan only tells the operator to choose one.
 func FixOpen(slot int, masters []Holder) []Step {
 	s := &steps{slot: slot}
-	masters = s.withoutBystanders(masters)
+	if isCovered(slot, masters) {
+		masters = s.withoutBystanders(masters)
+	} else if len(Owners(slot, masters)) > 1 {
+		s.printf(Warning, "*** Slot %d stays open until it has an owner. If its migration was interrupted, both nodes "+
+			"have current keys: run CLUSTER ADDSLOTS on the source, and then fix again.\n", slot)
+		return s.list
+	}
 	owners := Owners(slot, masters)
 	for _, m := range owners {
 		if !m.Slots.Has(slot) {
@@ -210,12 +217,13 @@ func FixOpen(slot int, masters []Holder) []Step {
 	return s.list
 }
 
+func isCovered(slot int, masters []Holder) bool {
+	return slices.ContainsFunc(masters, func(m Holder) bool { return m.Slots.Has(slot) })
+}
+
 // withoutBystanders removes the masters that have keys in an owned slot, but take no part in its migration. Their keys
 // may be outdated, so only FixOwners moves them.
 func (s *steps) withoutBystanders(masters []Holder) []Holder {
-	if !slices.ContainsFunc(masters, func(m Holder) bool { return m.Slots.Has(s.slot) }) {
-		return masters
-	}
 	involved := make(map[string]bool)
 	for _, m := range masters {
 		if peer, isOpen := openPeer(slices.Concat(m.Migrating, m.Importing), s.slot); isOpen {

@@ -123,6 +123,13 @@ func TestFixOpen(t *testing.T) {
 		}
 		steps := FixOpen(slot, w.holders())
 		isOwned := slices.ContainsFunc(w.nodes, func(n *Node) bool { return n.Slots.Has(slot) })
+		if holders := Owners(slot, w.holders()); !isOwned && len(holders) > 1 {
+			if len(steps) != 1 || steps[0].Action != Print {
+				t.Fatalf("%s: the plan guesses which keys are current", w.name)
+			}
+			holders[0].Slots.Add(slot) // the operator's choice
+			steps = FixOpen(slot, w.holders())
+		}
 		for _, s := range steps {
 			if isOwned && s.Action == ForceOwner && !s.Node.Slots.Has(slot) {
 				t.Fatalf("%s: the slot goes to a master whose keys may be outdated", w.name)

@@ -1,0 +1,88 @@
+//go:build unix
+
+package clustermanager
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"vermilion/test/oracle"
+)
+
+const keysInOpenSlot = 50
+
+// startWithOpenSlot returns a cluster in which slot 0 is migrating from node 0 to node 1, and no key has moved yet.
+func startWithOpenSlot(t *testing.T) *cluster {
+	c := start(t, oracle.Ours(t), 3, "--cluster-databases", "2")
+	c.manage("create", c.nodes[0].Addr, c.nodes[1].Addr, c.nodes[2].Addr)
+	for i := range c.nodes {
+		oracle.Eventually(t, "the cluster works", func() bool {
+			return strings.Contains(c.do(i, "CLUSTER", "INFO"), "cluster_state:ok")
+		})
+	}
+	for i := range keysInOpenSlot {
+		c.do(0, "SET", fmt.Sprint("{06S}", i), "value")
+	}
+	c.setLastKey(0, "source")
+	c.do(1, "CLUSTER", "SETSLOT", "0", "IMPORTING", c.do(0, "CLUSTER", "MYID"))
+	c.do(0, "CLUSTER", "SETSLOT", "0", "MIGRATING", c.do(1, "CLUSTER", "MYID"))
+	return c
+}
+
+// setLastKey sets the key of slot 0 that a repair moves last, because it is in the last database.
+func (c *cluster) setLastKey(node int, value string) {
+	client := c.nodes[node].Client(c.T)
+	client.Must(c.T, "AUTH", password)
+	client.Must(c.T, "SELECT", "1")
+	client.Must(c.T, "ASKING")
+	client.Must(c.T, "SET", "{06S}last", value)
+}
+
+// expectKeysOn checks that a node has all keys of database 0.
+func (c *cluster) expectKeysOn(node int) {
+	c.Helper()
+	if info := c.do(node, "INFO", "keyspace"); !strings.Contains(info, fmt.Sprintf("db0:keys=%d,", keysInOpenSlot)) {
+		c.Fatalf("node %d lacks keys:\n%s", node, info)
+	}
+}
+
+// expectFixToStop runs fix, declines its prompts, and checks that it fails with a message before it moves any key.
+func (c *cluster) expectFixToStop(message string) {
+	c.Helper()
+	output, status := c.call(c.ours, "no\n", "--cluster", "fix", c.nodes[0].Addr)
+	if status != 1 || !strings.Contains(output, message) {
+		c.Fatalf("fix exits with status %d, want 1 and %q:\n%s", status, message, output)
+	}
+	c.expectKeysOn(0)
+}
+
+func TestFixAsksBeforeEviction(t *testing.T) {
+	c := startWithOpenSlot(t)
+	c.do(1, "CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru")
+	c.expectFixToStop("evicts keys")
+	c.manage("fix", c.nodes[0].Addr)
+	c.expectKeysOn(1)
+}
+
+func TestFixComparesBeforeMoving(t *testing.T) {
+	c := startWithOpenSlot(t)
+	c.setLastKey(1, "target")
+	c.expectFixToStop("having different values")
+	c.setLastKey(1, "source")
+	c.manage("fix", c.nodes[0].Addr)
+	c.expectKeysOn(1)
+}
+
+func TestFixLeavesChoiceOfOwner(t *testing.T) {
+	c := startWithOpenSlot(t)
+	c.setLastKey(1, "source")
+	for i := range c.nodes {
+		c.do(i, "CLUSTER", "DELSLOTS", "0")
+	}
+	c.expectFixToStop("Run CLUSTER ADDSLOTS")
+	c.do(0, "CLUSTER", "ADDSLOTS", "0")
+	c.compare("All nodes agree", "check", c.nodes[0].Addr)
+	c.manage("fix", c.nodes[0].Addr)
+	c.expectKeysOn(0) // DELSLOTS has ended the migration
+}
