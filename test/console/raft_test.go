@@ -216,3 +216,19 @@ func TestRaftWithReplica(t *testing.T) {
 	p.click("Configuration")
 	p.sees("shows the current leader")
 }
+
+// A hidden diagram has no width. Drawing it would make the browser log errors, which fail the test.
+func TestHiddenDiagram(t *testing.T) {
+	t.Parallel()
+	_, leader := startGroup(t)
+	p := visit(t, start(t, leader.Addr)+"#/topology")
+	p.await(`document.querySelector('svg.diagram')`, "")
+	p.eval(`(async () => {
+		const card = document.querySelector('.card.map');
+		card.style.display = 'none';
+		for (let i = 0; i < 3; i++) await new Promise(requestAnimationFrame);
+		card.style.display = '';
+		return '';
+	})()`)
+	p.await(`document.querySelector('svg.diagram').clientWidth > 0`, "")
+}

@@ -57,6 +57,9 @@ export function diagramCard(group) {
 	let drawnWidth = 0;
 	function show() {
 		drawnWidth = el.clientWidth;
+		if (drawnWidth === 0) {
+			return; // the card is hidden, and the observer draws it when it appears
+		}
 		const width = drawnWidth - 2 * parseFloat(getComputedStyle(el).paddingLeft);
 		el.replaceChildren(...(group.isCluster ? [slotBar(group)] : []), draw(group, width));
 	}
