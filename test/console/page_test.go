@@ -25,7 +25,7 @@ import (
 var pictures = flag.String("pictures", "", "`folder` for screenshots of the views")
 
 // waitTimeout limits every wait for the page.
-const waitTimeout = time.Minute
+var waitTimeout = oracletest.HangTimeout()
 
 // page is a browser window.
 type page struct {

@@ -150,15 +150,10 @@ func goBuild(program, out string, flags []string) error {
 	return nil
 }
 
-// usesRaceDetector reports whether our server is built with the race detector.
-func usesRaceDetector() bool {
-	return slices.Contains(strings.Fields(os.Getenv("VERMILION_BUILD")), "-race")
-}
-
 // SkipUnderRaceDetector skips a test if our server is built with the race detector.
 func SkipUnderRaceDetector(t testing.TB, reason string) {
 	t.Helper()
-	if usesRaceDetector() {
+	if oracletest.UsesRaceDetector() {
 		t.Skipf("skipped under the race detector: %s", reason)
 	}
 }

@@ -9,15 +9,9 @@ import (
 	"syscall"
 	"testing"
 	"time"
-)
 
-// defaultTimeout is how long a client waits before it considers the server hung. A healthy server needs far less.
-func defaultTimeout() time.Duration {
-	if usesRaceDetector() { // it makes bulk commands more than ten times slower
-		return 10 * time.Minute
-	}
-	return time.Minute
-}
+	"vermilion/internal/testutil/oracletest"
+)
 
 // Client is a connection to a server. It is not safe for concurrent use.
 type Client struct {
@@ -29,13 +23,13 @@ type Client struct {
 
 // NewClient wraps a connection that is already open.
 func NewClient(conn net.Conn) *Client {
-	return &Client{Conn: conn, Timeout: defaultTimeout(), r: bufio.NewReaderSize(conn, 64<<10)}
+	return &Client{Conn: conn, Timeout: oracletest.HangTimeout(), r: bufio.NewReaderSize(conn, 64<<10)}
 }
 
 // Dial opens a connection to s. It retries while the listen backlog is full, which a Unix socket reports as EAGAIN.
 func (s *Server) Dial() (*Client, error) {
-	for limit := time.Now().Add(defaultTimeout()); ; <-time.After(time.Millisecond) {
-		conn, err := net.DialTimeout(s.Network, s.Addr, defaultTimeout())
+	for limit := time.Now().Add(oracletest.HangTimeout()); ; <-time.After(time.Millisecond) {
+		conn, err := net.DialTimeout(s.Network, s.Addr, oracletest.HangTimeout())
 		if err == nil {
 			return NewClient(conn), nil
 		}

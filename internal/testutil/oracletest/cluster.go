@@ -13,7 +13,7 @@ import (
 // failing test. The description appears in the failure message.
 func Eventually(tb testing.TB, description string, cond func() bool) {
 	tb.Helper()
-	const limit = time.Minute
+	limit := HangTimeout()
 	for start := time.Now(); time.Since(start) < limit; time.Sleep(5 * time.Millisecond) {
 		if cond() {
 			return
