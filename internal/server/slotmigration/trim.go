@@ -51,6 +51,7 @@ func (s *trimStats) writeInfo(i *infotext.Writer) {
 // for. It skips slots that are being imported.
 func (m *Manager) trimStaleSlots() {
 	var list []int
+	var toVisit layout.SlotSet // a visit enters the gate once per database, so empty slots are skipped
 	keys := 0
 	err := m.Exclusively(func(*keyspace.Worker) {
 		stale := m.Authority.Stale()
@@ -58,7 +59,10 @@ func (m *Manager) trimStaleSlots() {
 			if stale.Has(slot) && m.importOf(slot) == nil {
 				list = append(list, slot)
 				m.trimmingSlots.Add(slot)
-				keys += m.space.SlotLen(slot)
+				if n := m.space.SlotLen(slot); n != 0 {
+					toVisit.Add(slot)
+					keys += n
+				}
 			}
 		}
 	})
@@ -67,7 +71,8 @@ func (m *Manager) trimStaleSlots() {
 	}
 	m.trims.begin(keys)
 	n := 0
-	for n < len(list) && m.trimSlot(list[n]) {
+	toVisit.Add(list[len(list)-1]) // even a trim without keys must wait for a pause to end before it is recorded
+	for n < len(list) && (!toVisit.Has(list[n]) || m.trimSlot(list[n])) {
 		n++
 	}
 	m.trims.end(n == len(list))
