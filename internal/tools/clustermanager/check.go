@@ -276,8 +276,9 @@ func (m *Manager) cover(uncovered plan.Slots) error {
 	}
 	if kinds[2].Len() > 0 {
 		return failf("[ERR] The following uncovered slots have keys in multiple nodes:\n%s\n"+
-			"Run CLUSTER ADDSLOTS on the master whose keys are current. Then delete the others' keys with TRIMSLOTS, "+
-			"or move them with fix --cluster-search-multiple-owners.", kinds[2].String())
+			"Run CLUSTER ADDSLOTS on the master that last served them. Then move the others' keys to it with "+
+			"fix --cluster-search-multiple-owners, or delete them with TRIMSLOTS if you know that they are outdated. "+
+			"After an interrupted migration, the keys on both nodes are current.", kinds[2].String())
 	}
 	if fixed == 0 {
 		return errReported
