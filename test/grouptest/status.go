@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
 
@@ -152,7 +153,7 @@ func (g *Group) AwaitSameDigest(t testing.TB) string {
 
 // await calls find until it succeeds, a node crashes, or so much time has passed that the test has failed.
 func (g *Group) await(find func() (*Node, error)) (*Node, error) {
-	const limit = time.Minute
+	limit := oracletest.HangTimeout()
 	for start := time.Now(); ; time.Sleep(10 * time.Millisecond) {
 		n, err := find()
 		if err == nil {
