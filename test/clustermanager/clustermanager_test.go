@@ -65,8 +65,7 @@ func start(t *testing.T, bin oracle.Binary, count int, args ...string) *cluster 
 // call runs a redis-cli and returns its output and exit status.
 func (c *cluster) call(cli, input string, args ...string) (output string, status int) {
 	c.Helper()
-	cmd := exec.Command(cli, args...)
-	cmd.Env = append(os.Environ(), "REDISCLI_AUTH="+password, "TERM=dumb", "GORACE=atexit_sleep_ms=0")
+	cmd := command(cli, args...)
 	cmd.Stdin = strings.NewReader(input)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
@@ -74,6 +73,13 @@ func (c *cluster) call(cli, input string, args ...string) (output string, status
 		c.Fatal(err)
 	}
 	return out.String(), cmd.ProcessState.ExitCode()
+}
+
+// command prepares a run of a redis-cli that knows the password.
+func command(cli string, args ...string) *exec.Cmd {
+	cmd := exec.Command(cli, args...)
+	cmd.Env = append(os.Environ(), "REDISCLI_AUTH="+password, "TERM=dumb", "GORACE=atexit_sleep_ms=0")
+	return cmd
 }
 
 // manage runs Vermilion's cluster manager, answers "yes" to every prompt, and expects success.

@@ -3,7 +3,9 @@
 package clustermanager
 
 import (
+	"bufio"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 
@@ -85,4 +87,58 @@ func TestFixLeavesChoiceOfOwner(t *testing.T) {
 	c.compare("All nodes agree", "check", c.nodes[0].Addr)
 	c.manage("fix", c.nodes[0].Addr)
 	c.expectKeysOn(0) // DELSLOTS has ended the migration
+}
+
+// fixWithPause runs fix, and calls meanwhile before it answers the first prompt. It returns the output that follows.
+func (c *cluster) fixWithPause(meanwhile func(), answers string) string {
+	c.Helper()
+	cmd := command(c.ours, "--cluster", "fix", c.nodes[0].Addr)
+	stdin, err := cmd.StdinPipe()
+	if err != nil {
+		c.Fatal(err)
+	}
+	stdout, err := cmd.StdoutPipe()
+	if err != nil {
+		c.Fatal(err)
+	}
+	cmd.Stderr = cmd.Stdout
+	if err := cmd.Start(); err != nil {
+		c.Fatal(err)
+	}
+	defer cmd.Wait()
+	defer stdin.Close()
+	output := bufio.NewReader(stdout)
+	if text, err := output.ReadString('?'); err != nil {
+		c.Fatalf("fix asks no question:\n%s", text)
+	}
+	meanwhile()
+	io.WriteString(stdin, answers)
+	rest, _ := io.ReadAll(output)
+	return string(rest)
+}
+
+func TestFixDropsStalePlan(t *testing.T) {
+	for _, firstAnswer := range []string{"yes", "no"} {
+		t.Run(firstAnswer, func(t *testing.T) {
+			c := startWithOpenSlot(t)
+			for i := range c.nodes {
+				c.do(i, "CONFIG", "SET", "cluster-require-full-coverage", "no")
+				c.do(i, "CLUSTER", "SETSLOT", "0", "STABLE")
+				c.do(i, "CLUSTER", "DELSLOTS", "0", "1") // one prompt for the empty slot, and one for slot 0
+			}
+			output := c.fixWithPause(func() {
+				c.do(2, "CLUSTER", "ADDSLOTS", "0")
+				oracle.Eventually(t, "the new owner serves", func() bool {
+					return strings.Contains(c.do(2, "CLUSTER", "INFO"), "cluster_state:ok")
+				})
+				c.do(2, "SET", "{06S}new", "written during the prompt")
+			}, firstAnswer+"\nyes\n")
+			if !strings.Contains(output, "has changed since the plan was made") {
+				t.Fatalf("fix applies a stale plan:\n%s", output)
+			}
+			if got := c.do(2, "GET", "{06S}new"); got != "written during the prompt" {
+				t.Errorf("the new key is %q", got)
+			}
+		})
+	}
 }

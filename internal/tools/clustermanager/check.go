@@ -253,24 +253,15 @@ func (m *Manager) cover(uncovered plan.Slots) error {
 		}
 		fmt.Fprintf(m.Out, "The following uncovered slots %s:\n%s\n", kind.what, kinds[i].String())
 		steps := m.coverAll(&kinds[i], holders)
-		if m.Watcher != nil {
-			if err := m.review(steps); err != nil {
-				return err
-			}
-		} else if accepted, err := m.confirm(kind.question); err != nil {
+		accepted, err := m.confirmCover(steps, kind.question)
+		if err != nil {
 			return err
-		} else if !accepted {
+		}
+		if !accepted {
 			continue
 		}
-		for _, s := range steps {
-			if s.Action == plan.ForceOwner {
-				if err := m.checkCanceled(); err != nil {
-					return err
-				}
-			}
-			if err := m.runStep(s); err != nil {
-				return err
-			}
+		if err := m.runCover(steps); err != nil {
+			return err
 		}
 		fixed += kinds[i].Len()
 	}
@@ -282,6 +273,38 @@ func (m *Manager) cover(uncovered plan.Slots) error {
 	}
 	if fixed == 0 {
 		return errReported
+	}
+	return nil
+}
+
+// confirmCover reports whether the user accepts the steps. It fails if the topology has changed during the prompt, even
+// if the user declines, because the next prompt offers a plan that was made from the same topology.
+func (m *Manager) confirmCover(steps []plan.Step, question string) (bool, error) {
+	if m.Watcher != nil {
+		return true, m.review(steps)
+	}
+	planned, err := m.topology()
+	if err != nil {
+		return false, err
+	}
+	accepted, err := m.confirm(question)
+	if err != nil {
+		return false, err
+	}
+	return accepted, m.checkTopology(planned)
+}
+
+// runCover runs the steps of coverAll. It can be canceled between two slots.
+func (m *Manager) runCover(steps []plan.Step) error {
+	for _, s := range steps {
+		if s.Action == plan.ForceOwner {
+			if err := m.checkCanceled(); err != nil {
+				return err
+			}
+		}
+		if err := m.runStep(s); err != nil {
+			return err
+		}
 	}
 	return nil
 }

@@ -43,15 +43,16 @@ func (m *Manager) reshard() error {
 		return err
 	}
 	if !m.Yes {
-		answer, err := m.prompt("Do you want to proceed with the proposed reshard plan (yes/no)? ")
-		if err != nil {
+		if err := m.awaitApproval(m.confirmReshard); err != nil {
 			return err
-		}
-		if answer != "yes" {
-			return errReported
 		}
 	}
 	return m.moveSlots(steps, true)
+}
+
+func (m *Manager) confirmReshard() (bool, error) {
+	answer, err := m.prompt("Do you want to proceed with the proposed reshard plan (yes/no)? ")
+	return answer == "yes", err
 }
 
 func (m *Manager) askSlots() error {

@@ -78,6 +78,11 @@ func (m *Manager) awaitApproval(ask func() (accepted bool, err error)) error {
 	if !accepted {
 		return errReported
 	}
+	return m.checkTopology(planned)
+}
+
+// checkTopology fails if the topology differs from planned, an earlier result of [Manager.topology].
+func (m *Manager) checkTopology(planned string) error {
 	now, err := m.topology()
 	if err == nil && now != planned {
 		err = failf("The cluster has changed since the plan was made, so the plan was not applied. Create a new plan.")
@@ -85,18 +90,20 @@ func (m *Manager) awaitApproval(ask func() (accepted bool, err error)) error {
 	return err
 }
 
-// topology returns a fingerprint of the state that a plan depends on, as seen by each node: the failure flags, each
-// replica's master and each node's slots.
+// topology returns a fingerprint of the state that a plan depends on: each node's master and slots, and the nodes that
+// it knows, with their failure flags. What it believes about their slots is left out, because that changes while an
+// earlier repair spreads.
 func (m *Manager) topology() (string, error) {
 	var all strings.Builder
 	for _, n := range m.nodes {
-		view, _, err := m.view(n)
+		view, myself, err := m.view(n)
 		if err != nil {
 			return "", err
 		}
+		fmt.Fprintln(&all, myself.Master, myself.Slots.String(), myself.Migrating, myself.Importing)
 		slices.SortFunc(view, func(a, b *plan.Node) int { return strings.Compare(a.ID, b.ID) })
 		for _, n := range view {
-			fmt.Fprintln(&all, n.ID, n.HasFlag("fail"), n.Master, n.Slots.String(), n.Migrating, n.Importing)
+			fmt.Fprintln(&all, n.ID, n.HasFlag("fail"))
 		}
 	}
 	return all.String(), nil
