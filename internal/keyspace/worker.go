@@ -287,10 +287,8 @@ func (w *Worker) lockMutex(i int) {
 		if !w.inside {
 			panic("BUG: keyspace: a worker locks a stripe outside the gate")
 		}
-		for j := i; j < maxStripes; j++ {
-			if w.held[j/64]>>(j%64)&1 != 0 {
-				panic(fmt.Sprintf("BUG: keyspace: stripe %d is locked after stripe %d", i, j))
-			}
+		if w.holdsAbove(i) {
+			panic(fmt.Sprintf("BUG: keyspace: stripe %d is locked after the stripes of bit set %x", i, w.held))
 		}
 	}
 	if mu := &w.s.stripes[i].mu; w.TimesWaits { // acquire is too large to be inlined
