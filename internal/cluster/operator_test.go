@@ -176,6 +176,23 @@ func TestMoveFollowsFailover(t *testing.T) {
 	}
 }
 
+// Two links connect each pair of nodes, so a replaced master's last message as a master can arrive after its demotion.
+func TestMoveSurvivesReorderedRoles(t *testing.T) {
+	s, err := load(strings.Replace(redisFile, ",fail?", "", 1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	old := s.migrating[5]
+	successor := old.Replicas[0]
+	s.updateRole(successor, &Message{})
+	s.updateRole(old, &Message{Master: successor.ID})
+	s.updateRole(old, &Message{})
+	s.updateRole(old, &Message{Master: successor.ID})
+	if s.migrating[5] != successor || s.Importing(200) != successor {
+		t.Errorf("the open slots refer to a replica:\n%s", s.File())
+	}
+}
+
 // A replica accepts its master's SETSLOT even if it does not know yet that the named node is a master.
 func TestReplicaAcceptsSetSlot(t *testing.T) {
 	s, err := load(redisFile)

@@ -48,15 +48,15 @@ func (s *State) setMoving(moving map[int]*Node, slot int, n *Node) {
 	s.changed = true
 }
 
-// redirectOpenSlots is called when a replica is promoted. Slots that were migrating to, or importing from, its former
-// master are changed to refer to the promoted node.
-func (s *State) redirectOpenSlots(successor *Node) {
-	if successor.Master == nil {
+// redirectOpenSlots is called after a failover. Slots that were migrating to, or importing from, the former master are
+// changed to refer to its successor. It does nothing if former is nil.
+func (s *State) redirectOpenSlots(former, successor *Node) {
+	if former == nil {
 		return
 	}
 	for _, moving := range []map[int]*Node{s.migrating, s.importing} {
 		for slot, n := range moving {
-			if n == successor.Master {
+			if n == former {
 				s.setMoving(moving, slot, successor)
 				s.todo |= save
 			}

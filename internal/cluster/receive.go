@@ -313,7 +313,7 @@ func (s *State) updateRole(n *Node, m *Message) {
 		// If n is still in the same shard, it has replaced its master and inherits the master's slot migrations. A
 		// replica that has left its shard does not.
 		if m.ShardID == "" || m.ShardID == n.Shard() {
-			s.redirectOpenSlots(n)
+			s.redirectOpenSlots(n.Master, n)
 		}
 		s.promote(n)
 		return
@@ -330,6 +330,9 @@ func (s *State) updateRole(n *Node, m *Message) {
 	}
 	if n.Master != nil {
 		n.Master.removeReplica(n)
+	} else if master != s.Self && n.Shard() == master.Shard() {
+		// A delayed message from n's time as a master looks like a promotion, and has given it the open slots back.
+		s.redirectOpenSlots(n, master)
 	}
 	master.addReplica(n)
 	n.Master = master
@@ -431,7 +434,7 @@ func (s *State) receiveUpdate(m *Message) {
 	if n == nil || n == s.Self || n.ConfigEpoch >= m.Epoch {
 		return
 	}
-	s.redirectOpenSlots(n)
+	s.redirectOpenSlots(n.Master, n)
 	s.promote(n)
 	n.ConfigEpoch = m.Epoch
 	s.todo |= save
