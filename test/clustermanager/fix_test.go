@@ -12,7 +12,10 @@ import (
 	"vermilion/test/oracle"
 )
 
-const keysInOpenSlot = 50
+const (
+	keysInOpenSlot = 50
+	searchOwners   = "--cluster-search-multiple-owners"
+)
 
 // startWithOpenSlot returns a cluster in which slot 0 is migrating from node 0 to node 1, and no key has moved yet.
 func startWithOpenSlot(t *testing.T) *cluster {
@@ -33,12 +36,12 @@ func startWithOpenSlot(t *testing.T) *cluster {
 }
 
 // setLastKey sets the key of slot 0 that a repair moves last, because it is in the last database.
-func (c *cluster) setLastKey(node int, value string) {
+func (c *cluster) setLastKey(node int, value string, options ...string) {
 	client := c.nodes[node].Client(c.T)
 	client.Must(c.T, "AUTH", password)
 	client.Must(c.T, "SELECT", "1")
 	client.Must(c.T, "ASKING")
-	client.Must(c.T, "SET", "{06S}last", value)
+	client.Must(c.T, append([]string{"SET", "{06S}last", value}, options...)...)
 }
 
 // expectKeysOn checks that a node has all keys of database 0.
@@ -50,9 +53,9 @@ func (c *cluster) expectKeysOn(node int) {
 }
 
 // expectFixToStop runs fix, declines its prompts, and checks that it fails with a message before it moves any key.
-func (c *cluster) expectFixToStop(message string) {
+func (c *cluster) expectFixToStop(message string, options ...string) {
 	c.Helper()
-	output, status := c.call(c.ours, "no\n", "--cluster", "fix", c.nodes[0].Addr)
+	output, status := c.call(c.ours, "no\n", append([]string{"--cluster", "fix", c.nodes[0].Addr}, options...)...)
 	if status != 1 || !strings.Contains(output, message) {
 		c.Fatalf("fix exits with status %d, want 1 and %q:\n%s", status, message, output)
 	}
@@ -83,6 +86,7 @@ func TestFixLeavesChoiceOfOwner(t *testing.T) {
 		c.do(i, "CLUSTER", "DELSLOTS", "0")
 	}
 	c.expectFixToStop("Run CLUSTER ADDSLOTS")
+	c.expectFixToStop("still uncovered or open", searchOwners)
 	c.do(0, "CLUSTER", "ADDSLOTS", "0")
 	c.compare("All nodes agree", "check", c.nodes[0].Addr)
 	c.manage("fix", c.nodes[0].Addr)
@@ -90,9 +94,9 @@ func TestFixLeavesChoiceOfOwner(t *testing.T) {
 }
 
 // fixWithPause runs fix, and calls meanwhile before it answers the first prompt. It returns the output that follows.
-func (c *cluster) fixWithPause(meanwhile func(), answers string) string {
+func (c *cluster) fixWithPause(meanwhile func(), answers string, options ...string) string {
 	c.Helper()
-	cmd := command(c.ours, "--cluster", "fix", c.nodes[0].Addr)
+	cmd := command(c.ours, append([]string{"--cluster", "fix", c.nodes[0].Addr}, options...)...)
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		c.Fatal(err)
@@ -113,6 +117,7 @@ func (c *cluster) fixWithPause(meanwhile func(), answers string) string {
 	}
 	meanwhile()
 	io.WriteString(stdin, answers)
+	stdin.Close()
 	rest, _ := io.ReadAll(output)
 	return string(rest)
 }
@@ -140,5 +145,75 @@ func TestFixDropsStalePlan(t *testing.T) {
 				t.Errorf("the new key is %q", got)
 			}
 		})
+	}
+}
+
+func TestFixComparesTTLs(t *testing.T) {
+	c := startWithOpenSlot(t)
+	c.setLastKey(0, "same", "EX", "1000")
+	c.setLastKey(1, "same", "EX", "100000")
+	c.expectFixToStop("or TTLs")
+	c.setLastKey(1, "same")
+	c.expectFixToStop("or TTLs")
+}
+
+func TestFixDoesNotReverseDeclinedMigration(t *testing.T) {
+	c := startWithOpenSlot(t)
+	c.setLastKey(1, "source")
+	c.do(1, "CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru")
+	c.expectFixToStop("still uncovered or open", searchOwners)
+}
+
+// lockOut makes a node unreachable for the cluster manager, until undo is called.
+func (c *cluster) lockOut(node int) (undo func()) {
+	client := c.nodes[node].Client(c.T)
+	client.Must(c.T, "AUTH", password)
+	client.Must(c.T, "CONFIG", "SET", "requirepass", "another")
+	return func() { client.Must(c.T, "CONFIG", "SET", "requirepass", password) }
+}
+
+func TestFixMovesNothingWithoutAllMasters(t *testing.T) {
+	c := startWithOpenSlot(t)
+	c.setLastKey(1, "source")
+	c.do(0, "CLUSTER", "SETSLOT", "0", "STABLE")
+	c.do(1, "CLUSTER", "SETSLOT", "0", "STABLE")
+	defer c.lockOut(2)()
+	output, status := c.call(c.ours, "", "--cluster", "fix", c.nodes[0].Addr, searchOwners)
+	if status != 1 || strings.Contains(output, "Fixing multiple owners") {
+		t.Fatalf("fix exits with status %d:\n%s", status, output)
+	}
+}
+
+func TestFixNoticesReturningMaster(t *testing.T) {
+	c := startWithOpenSlot(t)
+	output := c.fixWithPause(c.lockOut(2), "yes\n", "--cluster-fix-with-unreachable-masters")
+	if !strings.Contains(output, "has changed since the plan was made") {
+		t.Fatalf("fix gives away the slots of a reachable master:\n%.500s", output)
+	}
+}
+
+func TestFixReconnectsAfterPrompt(t *testing.T) {
+	c := startWithOpenSlot(t)
+	c.do(1, "CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru")
+	c.fixWithPause(func() { c.do(1, "CLIENT", "KILL", "TYPE", "normal") }, "yes\n")
+	c.expectKeysOn(1)
+}
+
+func TestCheckSearchesEachNodesDatabases(t *testing.T) {
+	c := startWithOpenSlot(t)
+	c.setLastKey(1, "source")
+	entry := start(t, oracle.Ours(t), 1) // it has only database 0
+	host, port, _ := strings.Cut(entry.nodes[0].Addr, ":")
+	_, bus, _ := strings.Cut(strings.Fields(entry.do(0, "CLUSTER", "NODES"))[1], "@")
+	bus, _, _ = strings.Cut(bus, ",")
+	for i := range c.nodes {
+		c.do(i, "CLUSTER", "MEET", host, port, bus)
+	}
+	oracle.Eventually(t, "the node has joined", func() bool {
+		return strings.Contains(entry.do(0, "CLUSTER", "INFO"), "cluster_state:ok")
+	})
+	output, _ := c.call(c.ours, "", "--cluster", "check", entry.nodes[0].Addr, searchOwners)
+	if !strings.Contains(output, "Slot 0 has 2 owners") {
+		t.Fatalf("check misses the key in database 1:\n%s", output)
 	}
 }

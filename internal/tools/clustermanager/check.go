@@ -60,8 +60,8 @@ func (m *Manager) check(listNodes bool) error {
 
 	m.logf(plan.Info, ">>> Check for open slots...\n")
 	closed := true
-	if open := m.findOpen(); len(open) > 0 {
-		closed = m.repair && m.succeeded(m.closeSlots(open))
+	if len(m.findOpen()) > 0 {
+		closed = m.repair && m.succeeded(m.closeSlots())
 		healthy = closed
 		if closed {
 			// let the change spread, so that the next repair is planned on a stable configuration
@@ -74,7 +74,7 @@ func (m *Manager) check(listNodes bool) error {
 		m.logf(plan.Success, "[OK] All %d slots covered.\n", crc.Slots)
 	} else {
 		m.reportProblem("[ERR] Not all %d slots are covered by nodes.\n\n", crc.Slots)
-		healthy = m.repair && m.succeeded(m.cover(uncovered))
+		healthy = m.repair && m.succeeded(m.cover())
 		// nodes refuse to migrate keys while any slot is uncovered, so the open slots may be repairable only now
 		if healthy && !closed {
 			healthy = m.succeeded(m.retryCloseSlots())
@@ -175,8 +175,12 @@ func joinInts(slots []int) string {
 	return strings.Join(list, ",")
 }
 
-// checkFixable refuses repairs while masters are unreachable, because the slots and keys of those masters are unknown.
-func (m *Manager) checkFixable() error {
+// beginRepair reloads the nodes. It refuses repairs while masters are unreachable, because the slots and keys of those
+// masters are unknown.
+func (m *Manager) beginRepair() error {
+	if err := m.reload(); err != nil {
+		return err
+	}
 	switch {
 	case len(plan.Masters(m.nodes)) == 0:
 		return failf("[ERR] No master can be reached. Impossible to fix.")
@@ -190,10 +194,11 @@ func (m *Manager) checkFixable() error {
 }
 
 // closeSlots repairs slots that were left in migrating or importing state.
-func (m *Manager) closeSlots(open []int) error {
-	if err := m.checkFixable(); err != nil {
+func (m *Manager) closeSlots() error {
+	if err := m.beginRepair(); err != nil {
 		return err
 	}
+	open := plan.Open(m.nodes)
 	holders, err := m.countKeys(open...)
 	if err != nil {
 		return err
@@ -222,37 +227,49 @@ func (m *Manager) closeSlots(open []int) error {
 // next ping, up to half of cluster-node-timeout later.
 func (m *Manager) retryCloseSlots() error {
 	m.awaitConsistent(30 * time.Second)
-	if err := m.load(m.Args); err != nil {
-		return err
+	return m.closeSlots()
+}
+
+// A coverage describes the uncovered slots.
+type coverage struct {
+	holders map[int][]plan.Holder
+	kinds   [3]plan.Slots // the slots in which no master, one master, or several masters have keys
+}
+
+// loadCoverage begins a repair, and finds the slots that are uncovered now.
+func (m *Manager) loadCoverage() (*coverage, error) {
+	if err := m.beginRepair(); err != nil {
+		return nil, err
 	}
-	return m.closeSlots(plan.Open(m.nodes))
+	uncovered := plan.Uncovered(m.nodes)
+	holders, err := m.countKeys(slices.Collect(uncovered.All())...)
+	if err != nil {
+		return nil, err
+	}
+	c := &coverage{holders: holders}
+	for slot, masters := range holders {
+		c.kinds[min(2, len(plan.Owners(slot, masters)))].Add(slot)
+	}
+	return c, nil
 }
 
 // cover assigns uncovered slots to masters, after confirmation by the user.
-func (m *Manager) cover(uncovered plan.Slots) error {
-	if err := m.checkFixable(); err != nil {
-		return err
-	}
-	m.logf(plan.Info, ">>> Fixing slots coverage...\n")
-	holders, err := m.countKeys(slices.Collect(uncovered.All())...)
+func (m *Manager) cover() error {
+	c, err := m.loadCoverage()
 	if err != nil {
 		return err
 	}
-	// Group the slots by how many masters have keys in them: none, one or several.
-	var kinds [3]plan.Slots
-	for slot, masters := range holders {
-		kinds[min(2, len(plan.Owners(slot, masters)))].Add(slot)
-	}
-	fixed := 0
+	m.logf(plan.Info, ">>> Fixing slots coverage...\n")
+	fixed := false
 	for i, kind := range []struct{ what, question string }{
 		{"have no keys across the cluster", "Fix these slots by covering with a random node?"},
 		{"have keys in just one node", "Fix these slots by covering with those nodes?"},
 	} {
-		if kinds[i].Len() == 0 {
+		if c.kinds[i].Len() == 0 {
 			continue
 		}
-		fmt.Fprintf(m.Out, "The following uncovered slots %s:\n%s\n", kind.what, kinds[i].String())
-		steps := m.coverAll(&kinds[i], holders)
+		fmt.Fprintf(m.Out, "The following uncovered slots %s:\n%s\n", kind.what, c.kinds[i].String())
+		steps := m.coverAll(&c.kinds[i], c.holders)
 		accepted, err := m.confirmCover(steps, kind.question)
 		if err != nil {
 			return err
@@ -263,35 +280,32 @@ func (m *Manager) cover(uncovered plan.Slots) error {
 		if err := m.runCover(steps); err != nil {
 			return err
 		}
-		fixed += kinds[i].Len()
+		fixed = true
+		if c, err = m.loadCoverage(); err != nil {
+			return err
+		}
 	}
-	if kinds[2].Len() > 0 {
+	if c.kinds[2].Len() > 0 {
 		return failf("[ERR] The following uncovered slots have keys in multiple nodes:\n%s\n"+
 			"Run CLUSTER ADDSLOTS on the master that last served them. Then move the others' keys to it with "+
 			"fix --cluster-search-multiple-owners, or delete them with TRIMSLOTS if you know that they are outdated. "+
-			"After an interrupted migration, the keys on both nodes are current.", kinds[2].String())
+			"After an interrupted migration, the keys on both nodes are current.", c.kinds[2].String())
 	}
-	if fixed == 0 {
+	if !fixed {
 		return errReported
 	}
 	return nil
 }
 
-// confirmCover reports whether the user accepts the steps. It fails if the topology has changed during the prompt, even
-// if the user declines, because the next prompt offers a plan that was made from the same topology.
+// confirmCover reports whether the user accepts the steps. It fails if they have become stale.
 func (m *Manager) confirmCover(steps []plan.Step, question string) (bool, error) {
 	if m.Watcher != nil {
 		return true, m.review(steps)
 	}
-	planned, err := m.topology()
-	if err != nil {
+	if accepted, err := m.confirm(question); !accepted {
 		return false, err
 	}
-	accepted, err := m.confirm(question)
-	if err != nil {
-		return false, err
-	}
-	return accepted, m.checkTopology(planned)
+	return true, m.checkTopology()
 }
 
 // runCover runs the steps of coverAll. It can be canceled between two slots.
@@ -324,6 +338,11 @@ func (m *Manager) coverAll(slots *plan.Slots, holders map[int][]plan.Holder) []p
 // searchOwners finds the slots that have several owners or keys on several masters, and repairs them if m.repair is
 // set.
 func (m *Manager) searchOwners() error {
+	if m.repair {
+		if err := m.beginRepair(); err != nil {
+			return err
+		}
+	}
 	all := make([]int, crc.Slots)
 	for slot := range all {
 		all[slot] = slot
@@ -332,7 +351,7 @@ func (m *Manager) searchOwners() error {
 	if err != nil {
 		return err
 	}
-	var repairs []plan.Step
+	var found []int
 	for _, slot := range all {
 		owners := plan.Owners(slot, holders[slot])
 		if len(owners) < 2 {
@@ -342,20 +361,40 @@ func (m *Manager) searchOwners() error {
 		for _, n := range owners {
 			m.logf(plan.Error, "    %s\n", n.Addr())
 		}
-		repairs = append(repairs, plan.FixOwners(slot, holders[slot])...)
+		found = append(found, slot)
 	}
-	if len(repairs) > 0 {
+	if len(found) > 0 {
 		if !m.repair {
 			return errReported
 		}
-		if err := m.reviewRepair(repairs); err != nil {
-			return err
-		}
-		if err := m.runSteps(repairs); err != nil {
-			m.logf(plan.Error, "Failed to fix multiple owners\n")
+		if err := m.fixOwners(found, holders); err != nil {
 			return err
 		}
 	}
 	m.logf(plan.Success, "[OK] No multiple owners found.\n")
+	return nil
+}
+
+// fixOwners moves the keys of each slot to its owner. It refuses slots that are still uncovered or open, because the
+// earlier repairs have left the decision about those to the user.
+func (m *Manager) fixOwners(slots []int, holders map[int][]plan.Holder) error {
+	undecided := plan.Uncovered(m.nodes)
+	for _, slot := range plan.Open(m.nodes) {
+		undecided.Add(slot)
+	}
+	var repairs []plan.Step
+	for _, slot := range slots {
+		if undecided.Has(slot) {
+			return failf("[ERR] Slot %d is still uncovered or open. Resolve that first, as described above.", slot)
+		}
+		repairs = append(repairs, plan.FixOwners(slot, holders[slot])...)
+	}
+	if err := m.reviewRepair(repairs); err != nil {
+		return err
+	}
+	if err := m.runSteps(repairs); err != nil {
+		m.logf(plan.Error, "Failed to fix multiple owners\n")
+		return err
+	}
 	return nil
 }

@@ -94,6 +94,7 @@ type Manager struct {
 
 	nodes       []*plan.Node // the reachable nodes; the first is the one that the user named
 	conns       map[*plan.Node]Conn
+	topology    topology  // as it was when the nodes were loaded
 	lastMeet    time.Time // when CLUSTER MEET was last sent
 	unreachable int       // number of unreachable masters
 	problems    int       // number of problems found by the cluster check
@@ -126,11 +127,7 @@ func (m *Manager) Run() bool {
 	defer m.Out.Flush()
 	m.conns, m.keyByKey = make(map[*plan.Node]Conn), make(map[*plan.Node]bool)
 	m.groups = make(map[*plan.Node][]plan.Node)
-	defer func() {
-		for _, c := range m.conns {
-			c.Close()
-		}
-	}()
+	defer m.closeConns()
 	err := m.run()
 	if err != nil && err != errReported { //nolint:errorlint // a wrapper adds text that is yet to be printed
 		m.printError(err)

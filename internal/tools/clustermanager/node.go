@@ -154,6 +154,8 @@ func (m *Manager) loadFrom(host string, port int) error {
 		return err
 	}
 	m.nodes, m.unreachable = []*plan.Node{first}, 0
+	m.topology = make(topology)
+	m.topology.add(first)
 	durable := m.durable // an address in the view may lead to another kind of server by now
 	for _, listed := range view {
 		if listed == first {
@@ -185,6 +187,7 @@ func (m *Manager) openPeer(listed *plan.Node) *plan.Node {
 		m.printError(err)
 		return nil
 	}
+	m.topology.add(n)
 	if listed.HasFlag("noaddr") || listed.HasFlag("fail") {
 		return nil
 	}
@@ -241,33 +244,35 @@ func (m *Manager) eachDatabase(nodes []*plan.Node, multiDB bool, fn func(db int)
 }
 
 // countKeys returns how many keys each master has in each of the slots, in all databases.
-func (m *Manager) countKeys(slots ...int) (holders map[int][]plan.Holder, firstErr error) {
-	masters := plan.Masters(m.nodes)
-	holders = make(map[int][]plan.Holder, len(slots))
-	for _, slot := range slots {
-		for _, n := range masters {
-			holders[slot] = append(holders[slot], plan.Holder{Node: n})
+func (m *Manager) countKeys(slots ...int) (map[int][]plan.Holder, error) {
+	holders := make(map[int][]plan.Holder, len(slots))
+	for _, n := range plan.Masters(m.nodes) {
+		counts, err := m.countKeysOn(n, slots)
+		if err != nil {
+			return nil, err
+		}
+		for i, slot := range slots {
+			holders[slot] = append(holders[slot], plan.Holder{Node: n, Keys: counts[i]})
 		}
 	}
-	if len(masters) == 0 {
-		return holders, nil
-	}
-	multiDB, err := m.isMultiDB(masters[0])
+	return holders, nil
+}
+
+// countKeysOn returns how many keys a node has in each of the slots, in all of its databases.
+func (m *Manager) countKeysOn(n *plan.Node, slots []int) ([]int, error) {
+	multiDB, err := m.isMultiDB(n)
 	if err != nil {
 		return nil, err
 	}
-	return holders, m.eachDatabase(masters, multiDB, func(int) (firstErr error) {
-		for i, n := range masters {
-			for _, slot := range slots {
-				m.conns[n].Send("CLUSTER", "COUNTKEYSINSLOT", strconv.Itoa(slot))
-			}
-			for _, slot := range slots {
-				v, err := m.reply(n)
-				if firstErr == nil {
-					firstErr = err
-				}
-				holders[slot][i].Keys += int(v.Int)
-			}
+	counts := make([]int, len(slots))
+	return counts, m.eachDatabase([]*plan.Node{n}, multiDB, func(int) (firstErr error) {
+		for _, slot := range slots {
+			m.conns[n].Send("CLUSTER", "COUNTKEYSINSLOT", strconv.Itoa(slot))
+		}
+		for i := range slots {
+			v, err := m.reply(n)
+			firstErr = cmp.Or(firstErr, err)
+			counts[i] += int(v.Int)
 		}
 		return firstErr
 	})

@@ -1,9 +1,7 @@
 package clustermanager
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"vermilion/internal/tools/clustermanager/plan"
 )
@@ -61,52 +59,6 @@ func (m *Manager) reviewChanges(changes ...Change) error {
 		return nil
 	}
 	return m.awaitApproval(func() (bool, error) { return m.Watcher.Review(changes), nil })
-}
-
-// awaitApproval asks the user to accept a plan, which may take minutes. It also fails if the topology has changed
-// meanwhile, because the plan is then stale. For example, a slot that had no owner may have been assigned to a master.
-// Giving that slot to another master, as planned, would make the first master delete the slot's keys.
-func (m *Manager) awaitApproval(ask func() (accepted bool, err error)) error {
-	planned, err := m.topology()
-	if err != nil {
-		return err
-	}
-	accepted, err := ask()
-	if err != nil {
-		return err
-	}
-	if !accepted {
-		return errReported
-	}
-	return m.checkTopology(planned)
-}
-
-// checkTopology fails if the topology differs from planned, an earlier result of [Manager.topology].
-func (m *Manager) checkTopology(planned string) error {
-	now, err := m.topology()
-	if err == nil && now != planned {
-		err = failf("The cluster has changed since the plan was made, so the plan was not applied. Create a new plan.")
-	}
-	return err
-}
-
-// topology returns a fingerprint of the state that a plan depends on: each node's master and slots, and the nodes that
-// it knows, with their failure flags. What it believes about their slots is left out, because that changes while an
-// earlier repair spreads.
-func (m *Manager) topology() (string, error) {
-	var all strings.Builder
-	for _, n := range m.nodes {
-		view, myself, err := m.view(n)
-		if err != nil {
-			return "", err
-		}
-		fmt.Fprintln(&all, myself.Master, myself.Slots.String(), myself.Migrating, myself.Importing)
-		slices.SortFunc(view, func(a, b *plan.Node) int { return strings.Compare(a.ID, b.ID) })
-		for _, n := range view {
-			fmt.Fprintln(&all, n.ID, n.HasFlag("fail"))
-		}
-	}
-	return all.String(), nil
 }
 
 // changes groups steps that have the same action and nodes, and counts the keys to move.
