@@ -93,10 +93,11 @@ func TestFixLeavesChoiceOfOwner(t *testing.T) {
 	c.expectKeysOn(0) // DELSLOTS has ended the migration
 }
 
-// fixWithPause runs fix, and calls meanwhile before it answers the first prompt. It returns the output that follows.
-func (c *cluster) fixWithPause(meanwhile func(), answers string, options ...string) string {
+// runWithPause runs a subcommand, and calls meanwhile before it answers the first prompt. It returns the output that
+// follows.
+func (c *cluster) runWithPause(subcommand string, meanwhile func(), answers string, options ...string) string {
 	c.Helper()
-	cmd := command(c.ours, append([]string{"--cluster", "fix", c.nodes[0].Addr}, options...)...)
+	cmd := command(c.ours, append([]string{"--cluster", subcommand, c.nodes[0].Addr}, options...)...)
 	stdin, err := cmd.StdinPipe()
 	if err != nil {
 		c.Fatal(err)
@@ -113,7 +114,7 @@ func (c *cluster) fixWithPause(meanwhile func(), answers string, options ...stri
 	defer stdin.Close()
 	output := bufio.NewReader(stdout)
 	if text, err := output.ReadString('?'); err != nil {
-		c.Fatalf("fix asks no question:\n%s", text)
+		c.Fatalf("%s asks no question:\n%s", subcommand, text)
 	}
 	meanwhile()
 	io.WriteString(stdin, answers)
@@ -131,7 +132,7 @@ func TestFixDropsStalePlan(t *testing.T) {
 				c.do(i, "CLUSTER", "SETSLOT", "0", "STABLE")
 				c.do(i, "CLUSTER", "DELSLOTS", "0", "1") // one prompt for the empty slot, and one for slot 0
 			}
-			output := c.fixWithPause(func() {
+			output := c.runWithPause("fix", func() {
 				c.do(2, "CLUSTER", "ADDSLOTS", "0")
 				oracle.Eventually(t, "the new owner serves", func() bool {
 					return strings.Contains(c.do(2, "CLUSTER", "INFO"), "cluster_state:ok")
@@ -144,6 +145,30 @@ func TestFixDropsStalePlan(t *testing.T) {
 			if got := c.do(2, "GET", "{06S}new"); got != "written during the prompt" {
 				t.Errorf("the new key is %q", got)
 			}
+		})
+	}
+}
+
+func TestReshardDropsStalePlan(t *testing.T) {
+	for _, test := range []struct{ name, option, answers string }{
+		{"confirmation", "--cluster-slots 1", "yes\n"},
+		{"missing option", "--cluster-yes", "1\n"},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			c := startWithOpenSlot(t)
+			c.do(0, "CLUSTER", "SETSLOT", "0", "STABLE")
+			c.do(1, "CLUSTER", "SETSLOT", "0", "STABLE")
+			source := c.do(0, "CLUSTER", "MYID")
+			options := append(strings.Fields(test.option),
+				"--cluster-from", source, "--cluster-to", c.do(2, "CLUSTER", "MYID"))
+			output := c.runWithPause("reshard", func() {
+				c.manage("reshard", c.nodes[0].Addr, "--cluster-slots", "1",
+					"--cluster-from", source, "--cluster-to", c.do(1, "CLUSTER", "MYID"))
+			}, test.answers, options...)
+			if !strings.Contains(output, "has changed since the plan was made") {
+				t.Fatalf("reshard applies a stale plan:\n%s", output)
+			}
+			c.expectKeysOn(1)
 		})
 	}
 }
@@ -186,7 +211,7 @@ func TestFixMovesNothingWithoutAllMasters(t *testing.T) {
 
 func TestFixNoticesReturningMaster(t *testing.T) {
 	c := startWithOpenSlot(t)
-	output := c.fixWithPause(c.lockOut(2), "yes\n", "--cluster-fix-with-unreachable-masters")
+	output := c.runWithPause("fix", c.lockOut(2), "yes\n", "--cluster-fix-with-unreachable-masters")
 	if !strings.Contains(output, "has changed since the plan was made") {
 		t.Fatalf("fix gives away the slots of a reachable master:\n%.500s", output)
 	}
@@ -195,7 +220,7 @@ func TestFixNoticesReturningMaster(t *testing.T) {
 func TestFixReconnectsAfterPrompt(t *testing.T) {
 	c := startWithOpenSlot(t)
 	c.do(1, "CONFIG", "SET", "maxmemory", "1gb", "maxmemory-policy", "allkeys-lru")
-	c.fixWithPause(func() { c.do(1, "CLIENT", "KILL", "TYPE", "normal") }, "yes\n")
+	c.runWithPause("fix", func() { c.do(1, "CLIENT", "KILL", "TYPE", "normal") }, "yes\n")
 	c.expectKeysOn(1)
 }
 

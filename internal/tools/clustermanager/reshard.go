@@ -22,6 +22,7 @@ func (m *Manager) reshard() error {
 	if m.problems > 0 && !m.durable {
 		return stderrf("*** Please fix your cluster problems before resharding")
 	}
+	incomplete := !m.hasSlotCount() || m.To == "" || m.From == ""
 	if err := m.askSlots(); err != nil {
 		return err
 	}
@@ -42,10 +43,14 @@ func (m *Manager) reshard() error {
 	if err := m.review(steps); err != nil {
 		return err
 	}
-	if !m.Yes {
-		if err := m.awaitApproval(m.confirmReshard); err != nil {
-			return err
-		}
+	switch {
+	case !m.Yes:
+		err = m.awaitApproval(m.confirmReshard)
+	case incomplete:
+		err = m.checkTopology() // the prompts for the missing options may have taken any time
+	}
+	if err != nil {
+		return err
 	}
 	return m.moveSlots(steps, true)
 }
@@ -55,8 +60,13 @@ func (m *Manager) confirmReshard() (bool, error) {
 	return answer == "yes", err
 }
 
+// hasSlotCount reports whether a valid number of slots to move has been given.
+func (m *Manager) hasSlotCount() bool {
+	return m.Slots > 0 && m.Slots <= crc.Slots
+}
+
 func (m *Manager) askSlots() error {
-	for m.Slots <= 0 || m.Slots > crc.Slots {
+	for !m.hasSlotCount() {
 		answer, err := m.prompt(fmt.Sprintf("How many slots do you want to move (from 1 to %d)? ", crc.Slots))
 		if err != nil {
 			return err
