@@ -44,9 +44,16 @@ func fullSync(srv *server, _ int) error {
 	return nil
 }
 
-// expireSoon gives all keys the same expiry, which leaves enough time to set it.
+// expireSoon gives all keys the same expiry. A first pass with a distant expiry measures how long it takes to set it.
 func expireSoon(srv *server, n int) error {
-	at := time.Now().Add(time.Second + time.Duration(n)*3*time.Microsecond)
+	began := time.Now()
+	if err := expireAllAt(srv, n, began.Add(time.Hour)); err != nil {
+		return err
+	}
+	return expireAllAt(srv, n, time.Now().Add(time.Second+2*time.Since(began)))
+}
+
+func expireAllAt(srv *server, n int, at time.Time) error {
 	text := strconv.FormatInt(at.UnixMilli(), 10)
 	err := pipeline(srv.client, n, largeBatch, func(i int) []string { return []string{"PEXPIREAT", key16(i), text} })
 	if err == nil && time.Now().After(at) {
