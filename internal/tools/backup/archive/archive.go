@@ -308,30 +308,6 @@ func (a *Archiver) heartbeat(opened time.Time) time.Time {
 	return activity.Add(idle.Truncate(MaxHeartbeatInterval) + MaxHeartbeatInterval)
 }
 
-// problemLog logs a recurring failure once a minute.
-type problemLog struct {
-	log    *slog.Logger
-	logged map[string]time.Time // by message
-}
-
-func (p *problemLog) warn(message string, err error) {
-	if time.Since(p.logged[message]) < time.Minute {
-		return
-	}
-	if p.logged == nil {
-		p.logged = map[string]time.Time{}
-	}
-	p.logged[message] = time.Now()
-	p.log.Warn(message, "error", err.Error())
-}
-
-// solved reports whether there was a failure, and lets the next one be logged at once.
-func (p *problemLog) solved() bool {
-	had := len(p.logged) > 0
-	clear(p.logged)
-	return had
-}
-
 // sleep waits for a duration, and reports false if ctx is canceled first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
