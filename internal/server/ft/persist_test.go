@@ -118,9 +118,11 @@ func TestSegmentsSurviveRestart(t *testing.T) {
 	c.Want("config set search-timeout 0", "OK")
 	c.Want("ft.create i schema t text n numeric", "OK")
 	c.Want("ft.synupdate i 1 same alike", "OK")
-	const put = `redis.call('hset', i, 't', string.rep('same ', 1100) .. 'w' .. i, 'n', i)`
-	c.Want(`eval "for i = 1, 1000 do `+put+` end" 0`, "null")
-	c.Want("del 1000", "1")
+	// Any pause can flush the write buffer, and small segments are not persisted. Each document is therefore large
+	// enough to be persisted in a segment of its own.
+	const put = `redis.call('hset', i, 't', string.rep('same ', 180000) .. 'w' .. i, 'n', i)`
+	c.Want(`eval "for i = 1, 12 do `+put+` end" 0`, "null")
+	c.Want("del 12", "1")
 	c.Want("_ft.debug gc_forceinvoke i", "DONE") // flushes the write buffer to a segment
 	c.Line("bgrewriteaof")
 	c.AwaitField("aof_rewrite_in_progress", "0")
@@ -128,10 +130,10 @@ func TestSegmentsSurviveRestart(t *testing.T) {
 	c.Want("del 2", "1")
 	ts.StopAfterAOFWrite()
 	c = servertest.StartWithAOF(t, disk, func(cfg *config.Config) { cfg.SearchTimeout = 0 }).Dial()
-	for query, want := range map[string]int{"alike": 997, "other": 1, "w1": 0, "w2": 0, "w3": 1, "@n:[1,10]": 9} {
+	for query, want := range map[string]int{"alike": 9, "other": 1, "w1": 0, "w2": 0, "w3": 1, "@n:[1,10]": 9} {
 		c.Want("ft.search i "+query+" limit 0 0 dialect 2", fmt.Sprintf("*[:%d ]", want))
 	}
-	if n := c.InfoField("search_documents_indexed_by_file"); n != "997" {
+	if n := c.InfoField("search_documents_indexed_by_file"); n != "9" {
 		t.Errorf("got %s documents restored from persisted segments", n)
 	}
 }
