@@ -86,6 +86,34 @@ func TestInterruptedFailover(t *testing.T) {
 	}
 }
 
+// A slow refresh that began before a failover says nothing about its outcome.
+func TestFailoverDuringRefresh(t *testing.T) {
+	t.Parallel()
+	master := startMaster(t)
+	replica := startReplica(t, master)
+	p := open(t, replica, "#/topology")
+	p.click("Fail over")
+	p.sees("becomes the master, and " + master.Addr + " becomes its replica.")
+	// Wait for the response to a refresh, and hold it back until well after FAILOVER has returned.
+	p.eval(`new Promise((held) => {
+		const fetch = window.fetch;
+		const { promise: released, resolve: release } = Promise.withResolvers();
+		window.fetch = async (path, request) => {
+			const response = await fetch(path, request);
+			if (request.body?.includes('"FAILOVER","TO"')) {
+				setTimeout(release, 2000);
+			} else if (request.body?.includes('["INFO"],["CLUSTER","NODES"]')) {
+				await response.clone().text();
+				held('');
+				await released;
+			}
+			return response;
+		};
+	})`)
+	p.press("dialog .primary")
+	p.sees("Done: " + replica.Addr + " is the master.")
+}
+
 // halt freezes a server with SIGSTOP until it is resumed or the test ends.
 func halt(t *testing.T, s *oracle.Server) {
 	t.Helper()

@@ -72,6 +72,7 @@ export default {
 				return;
 			}
 			refreshedAt = Date.now();
+			operation.beforeRefresh();
 			try {
 				await Promise.all([group.refresh(), sentinels.refresh()]);
 				if (group.isCluster) {

@@ -428,12 +428,11 @@ export async function failOver(manager, group) {
 			throw reply;
 		}
 		const title = `${chosen.to} takes over from ${from}`;
-		const begun = Date.now();
-		operation.watch(() => {
+		operation.watch((elapsed) => {
 			if (group.find(chosen.to)?.isMaster) {
 				return operation.end(title, `Done: ${chosen.to} is the master.`);
 			}
-			if (Date.now() - begun > 15000) {
+			if (elapsed > 15000) {
 				return operation.end(
 					title,
 					'The failover timed out. It requires votes from a majority of the masters.',

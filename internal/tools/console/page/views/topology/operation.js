@@ -21,15 +21,25 @@ export class OperationCard {
 		this.el.append(this.body, this.messages, this.buttons);
 		this.stage = null;
 		this.check = null;
+		this.watchedAt = 0;
+		this.elapsed = null; // the argument of check; null until a refresh begins
 	}
 
 	// watch calls check after each refresh of the group until it returns true. Refreshes are more frequent meanwhile.
+	// A refresh that is already running is skipped, because it may describe the servers before the operation. check
+	// receives the milliseconds between this call and the beginning of the refresh.
 	watch(check) {
 		this.check = check;
+		this.watchedAt = performance.now();
+		this.elapsed = null;
+	}
+
+	beforeRefresh() {
+		this.elapsed = performance.now() - this.watchedAt;
 	}
 
 	afterRefresh() {
-		if (this.check?.()) {
+		if (this.elapsed !== null && this.check?.(this.elapsed)) {
 			this.check = null;
 		}
 	}

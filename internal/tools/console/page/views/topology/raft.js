@@ -33,6 +33,7 @@ export function mountRaft(el, ctx) {
 	el.append(changes.toolbar, changes.operation.el, healthList.el, ...cards);
 
 	ctx.every(period, async () => {
+		changes.operation.beforeRefresh();
 		try {
 			await group.refresh();
 		} catch (error) {

@@ -83,7 +83,6 @@ const states = {
 function failOverCheck(ctx, group, operation, from, to) {
 	const title = `${to} takes over from ${from}`;
 	const abort = () => ctx.try(() => ctx.runAll([['FAILOVER', 'ABORT']], { node: from }));
-	const begun = Date.now();
 	return () => {
 		const old = group.find(from)?.info;
 		if (group.find(to)?.info?.role === 'master' && old?.role === 'slave') {
@@ -98,7 +97,7 @@ function failOverCheck(ctx, group, operation, from, to) {
 			);
 		}
 		const state = old.master_failover_state;
-		if (state === 'no-failover' && old.role === 'master' && Date.now() - begun > 1000) {
+		if (state === 'no-failover' && old.role === 'master') {
 			return operation.end(title, `${from} is still the master: the failover timed out or was aborted.`);
 		}
 		operation.show({

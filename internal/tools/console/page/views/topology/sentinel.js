@@ -113,11 +113,9 @@ export class Sentinels {
 				throw reply;
 			}
 			const title = `A replica takes over from ${old.name}`;
-			let refreshes = 0; // the first refresh may have started before the failover
 			operation.watch(() => {
-				refreshes += 1;
 				const now = group.servers.find((server) => server.isMaster && server.info && server.host !== old.host);
-				const ended = refreshes > 1 && !this.all.some(({ flags }) => flags?.includes('failover_in_progress'));
+				const ended = !this.all.some(({ flags }) => flags?.includes('failover_in_progress'));
 				if (ended && now) {
 					// host is empty until a replica reports it
 					const name = now.host || (this.first?.address ?? now.name);
