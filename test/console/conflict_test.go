@@ -102,8 +102,8 @@ func TestConcurrentChange(t *testing.T) {
 	c.Must(t, "SET", "greeting", "hello")
 	p := open(t, s, "#/keys/greeting")
 	p.sees("hello")
-	c.Must(t, "SET", "greeting", "good morning")
 	p.fill("textarea", "good evening")
+	c.Must(t, "SET", "greeting", "good morning")
 	p.click("Save")
 	p.sees(changed)
 	p.sees("good morning")
@@ -117,8 +117,8 @@ func TestConcurrentChange(t *testing.T) {
 	p.sees("Saved.")
 	p.await(`document.querySelector('textarea:not(.old)')`, "") // the value was reloaded
 	is("good evening", "GET", "greeting")
-	c.Must(t, "DEL", "greeting")
 	p.fill("textarea", "good night")
+	c.Must(t, "DEL", "greeting")
 	p.click("Save")
 	p.sees("The value was deleted")
 	p.click("Show current value")
@@ -169,4 +169,37 @@ func TestConcurrentChange(t *testing.T) {
 	p.click("Show current value")
 	p.sees("77")
 	is("77", "CONFIG", "GET", "timeout")
+}
+
+// The periodic refresh of a key's panel does not discard unsaved text when the key is deleted.
+func TestRefreshKeepsUnsavedText(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	c := s.Client(t)
+	c.Must(t, "SET", "greeting", "hello")
+	p := open(t, s, "#/keys/greeting")
+	p.fill("textarea", "good night")
+	c.Must(t, "DEL", "greeting")
+	p.sees("Your text is not saved.")
+	p.click("Save")
+	p.click("Apply anyway")
+	p.sees("Saved.")
+	if got := string(c.Must(t, "GET", "greeting").Text); got != "good night" {
+		t.Errorf("the value is %q", got)
+	}
+}
+
+// A new time to live is checked against the one that the dialog showed, even if the panel has been refreshed since.
+func TestRefreshDoesNotHideConflict(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	c := s.Client(t)
+	c.Must(t, "SET", "greeting", "hello")
+	p := open(t, s, "#/keys/greeting")
+	p.click("Time to live")
+	p.fill("dialog input", "100")
+	c.Must(t, "EXPIRE", "greeting", "5000")
+	p.await(`document.querySelector('.about').textContent.includes('expires in')`, "")
+	p.press("dialog button.primary")
+	p.sees("The value has changed")
 }

@@ -31,6 +31,17 @@ export function resetPanel(view) {
 	return view.withSignal(panelController.signal);
 }
 
+// watchEdits returns a function that reports whether body still has a text area that the user has typed in.
+function watchEdits(body) {
+	let edited = null;
+	body.addEventListener('input', ({ target }) => {
+		if (target instanceof HTMLTextAreaElement) {
+			edited = target;
+		}
+	});
+	return () => body.contains(edited);
+}
+
 // showKey shows a key in the panel, or a placeholder if key is undefined. changed is called after a rename or deletion.
 export async function showKey(panel, view, key, changed) {
 	let ctx = resetPanel(view);
@@ -80,14 +91,14 @@ export async function showKey(panel, view, key, changed) {
 		},
 		async expire() {
 			const now = ttl > 0 ? Math.round(ttl / 1000) : '';
+			// A refresh may change expires while the dialog is open. Servers older than Redis 7.0 lack PEXPIRETIME.
+			const seen = expires instanceof Error ? [['TYPE', key], type] : [['PEXPIRETIME', key], expires];
 			const answer = await dialog(
 				'Time to live',
 				[field('Seconds (empty for no expiration)', { name: 'seconds', type: 'number', min: 1, value: now })],
 				{ action: 'Set' },
 			);
 			const command = answer?.seconds ? ['PEXPIRE', key, answer.seconds * 1000] : ['PERSIST', key];
-			// Servers older than Redis 7.0 lack PEXPIRETIME.
-			const seen = expires instanceof Error ? [['TYPE', key], type] : [['PEXPIRETIME', key], expires];
 			const describeValue = ([at]) =>
 				at > 0 ? 'expires at ' + formatSecond(at) : at === -1 ? 'no expiration' : null;
 			if (answer) {
@@ -137,6 +148,7 @@ export async function showKey(panel, view, key, changed) {
 		ctx.may(command) && h('button', { type: 'button', onclick: action }, text);
 	const value = values.find((v) => v.type === type);
 	const body = h('div.body');
+	const hasUnsavedText = watchEdits(body);
 	const about = h('p.about');
 	const describe = () =>
 		about.replaceChildren(
@@ -173,6 +185,11 @@ export async function showKey(panel, view, key, changed) {
 	await ctx.sleep(refreshInterval);
 	ctx.every(refreshInterval, async () => {
 		const [now, ...rest] = await readMetadata();
+		if (now !== type && hasUnsavedText()) {
+			const reason = now instanceof Error ? now.message : 'The key was deleted or has a new type.';
+			about.replaceChildren(h('span', reason), h('span', 'Your text is not saved.'));
+			return;
+		}
 		if (now !== type) {
 			reload(); // the key was deleted or has a new type
 			return;
