@@ -31,17 +31,6 @@ export function resetPanel(view) {
 	return view.withSignal(panelController.signal);
 }
 
-// watchEdits returns a function that reports whether body still has a text area that the user has typed in.
-function watchEdits(body) {
-	let edited = null;
-	body.addEventListener('input', ({ target }) => {
-		if (target instanceof HTMLTextAreaElement) {
-			edited = target;
-		}
-	});
-	return () => body.contains(edited);
-}
-
 // showKey shows a key in the panel, or a placeholder if key is undefined. changed is called after a rename or deletion.
 export async function showKey(panel, view, key, changed) {
 	let ctx = resetPanel(view);
@@ -148,7 +137,6 @@ export async function showKey(panel, view, key, changed) {
 		ctx.may(command) && h('button', { type: 'button', onclick: action }, text);
 	const value = values.find((v) => v.type === type);
 	const body = h('div.body');
-	const hasUnsavedText = watchEdits(body);
 	const about = h('p.about');
 	const describe = () =>
 		about.replaceChildren(
@@ -185,16 +173,15 @@ export async function showKey(panel, view, key, changed) {
 	await ctx.sleep(refreshInterval);
 	ctx.every(refreshInterval, async () => {
 		const [now, ...rest] = await readMetadata();
-		if (now !== type && hasUnsavedText()) {
+		const editor = body.querySelector('textarea');
+		if (now === type) {
+			[ttl, encoding, memory, expires] = rest;
+			describe();
+		} else if (editor && editor.value !== editor.defaultValue) {
 			const reason = now instanceof Error ? now.message : 'The key was deleted or has a new type.';
 			about.replaceChildren(h('span', reason), h('span', 'Your text is not saved.'));
-			return;
+		} else {
+			reload();
 		}
-		if (now !== type) {
-			reload(); // the key was deleted or has a new type
-			return;
-		}
-		[ttl, encoding, memory, expires] = rest;
-		describe();
 	});
 }

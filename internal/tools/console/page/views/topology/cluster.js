@@ -423,10 +423,7 @@ export async function failOver(manager, group) {
 	const from = group.find(chosen.to).masterHost;
 	const force = group.find(from)?.info ? [] : ['FORCE'];
 	await ctx.try(async () => {
-		const [reply] = await ctx.runAll([['CLUSTER', 'FAILOVER', ...force]], { node: chosen.to });
-		if (reply instanceof Error) {
-			throw reply;
-		}
+		await ctx.forNode(chosen.to).run('CLUSTER', 'FAILOVER', ...force);
 		const title = `${chosen.to} takes over from ${from}`;
 		operation.watch((elapsed) => {
 			if (group.find(chosen.to)?.isMaster) {

@@ -64,12 +64,7 @@ export async function failOver(ctx, group, operation) {
 		return;
 	}
 	await ctx.try(async () => {
-		const [reply] = await ctx.runAll([['FAILOVER', 'TO', ...split(chosen.to), 'TIMEOUT', 10000]], {
-			node: master.host,
-		});
-		if (reply instanceof Error) {
-			throw reply;
-		}
+		await ctx.forNode(master.host).run('FAILOVER', 'TO', ...split(chosen.to), 'TIMEOUT', 10000);
 		operation.watch(failOverCheck(ctx, group, operation, master.host, chosen.to));
 	});
 }
@@ -139,10 +134,7 @@ export async function changeMaster(ctx, group, operation) {
 	const to = chosen.master === 'other' ? chosen.other : chosen.master;
 	await ctx.try(async () => {
 		const args = to === 'none' ? ['NO', 'ONE'] : split(to);
-		const [reply] = await ctx.runAll([['REPLICAOF', ...args]], { node: chosen.server });
-		if (reply instanceof Error) {
-			throw reply;
-		}
+		await ctx.forNode(chosen.server).run('REPLICAOF', ...args);
 		operation.watch(syncCheck(group, operation, chosen.server, to === 'none' ? '' : address(...split(to))));
 	});
 }

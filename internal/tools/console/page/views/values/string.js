@@ -79,7 +79,7 @@ function showText(box, string) {
 	const isComplete = length <= maxTextBytes;
 	const editable = isComplete && ctx.may('SET');
 	const shown = toField(value);
-	const text = h('textarea', { 'aria-label': 'Value', spellcheck: 'false', readonly: !editable, value: shown });
+	const text = h('textarea', { 'aria-label': 'Value', spellcheck: 'false', readonly: !editable }, shown);
 	const json = isComplete && parseJSON(value);
 	const formatted = json && formatJSON(value);
 	ctx.every(refreshInterval, async () => {
