@@ -317,6 +317,7 @@ var installAxe = sync.OnceValues(func() (string, error) {
 	cmd := exec.Command("npm", "ci", "--omit=dev", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts",
 		"--fetch-timeout=30000")
 	cmd.Dir = dir
+	cmd.Env = append(cmd.Environ(), "UV_THREADPOOL_SIZE=1") // a larger pool can lose a wakeup (glibc bug 25847)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
 	}

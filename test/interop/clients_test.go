@@ -75,6 +75,9 @@ func installModules(t *testing.T, folder string) string {
 	cmd := exec.Command(npm, "ci", "--prefer-offline", "--no-audit", "--no-fund", "--ignore-scripts",
 		"--fetch-timeout=30000") // by default, npm waits five minutes for each stalled download
 	cmd.Dir = dir
+	// npm hangs forever if the thread pool of Node.js loses a wakeup. Debian 12's pthread_cond_signal can lose one
+	// when several threads wait (glibc bug 25847).
+	cmd.Env = append(cmd.Environ(), "UV_THREADPOOL_SIZE=1")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		oracletest.Missing(t, "npm cannot install the clients: %v\n%s", err, out)
 	}
