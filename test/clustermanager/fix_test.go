@@ -37,11 +37,16 @@ func startWithOpenSlot(t *testing.T) *cluster {
 
 // setLastKey sets the key of slot 0 that a repair moves last, because it is in the last database.
 func (c *cluster) setLastKey(node int, value string, options ...string) {
+	c.doInLastDatabase(node, append([]string{"SET", "{06S}last", value}, options...)...)
+}
+
+// doInLastDatabase sends a command to a node that owns or imports the command's slot.
+func (c *cluster) doInLastDatabase(node int, args ...string) {
 	client := c.nodes[node].Client(c.T)
 	client.Must(c.T, "AUTH", password)
 	client.Must(c.T, "SELECT", "1")
 	client.Must(c.T, "ASKING")
-	client.Must(c.T, append([]string{"SET", "{06S}last", value}, options...)...)
+	client.Must(c.T, args...)
 }
 
 // expectKeysOn checks that a node has all keys of database 0.
@@ -175,11 +180,37 @@ func TestReshardDropsStalePlan(t *testing.T) {
 
 func TestFixComparesTTLs(t *testing.T) {
 	c := startWithOpenSlot(t)
-	c.setLastKey(0, "same", "EX", "1000")
-	c.setLastKey(1, "same", "EX", "100000")
+	c.setLastKey(0, "same", "PXAT", "9000000000000")
+	c.setLastKey(1, "same", "PXAT", "9000000000001")
 	c.expectFixToStop("or TTLs")
 	c.setLastKey(1, "same")
 	c.expectFixToStop("or TTLs")
+	c.setLastKey(1, "same", "PXAT", "9000000000000")
+	c.manage("fix", c.nodes[0].Addr)
+	c.expectKeysOn(1)
+}
+
+func TestFixComparesConsumerGroups(t *testing.T) {
+	c := startWithOpenSlot(t)
+	c.do(0, "CLUSTER", "SETSLOT", "0", "STABLE")
+	for node := range 2 {
+		c.doInLastDatabase(node, "XADD", "{06S}stream", "1-1", "field", "value")
+	}
+	c.doInLastDatabase(1, "XGROUP", "CREATE", "{06S}stream", "workers", "0")
+	c.expectFixToStop("having different values")
+}
+
+func TestFixDeletesIdenticalCopy(t *testing.T) {
+	c := startWithOpenSlot(t)
+	c.setLastKey(1, "source")
+	c.do(0, "CLUSTER", "SETSLOT", "0", "STABLE")
+	c.manage("fix", c.nodes[0].Addr)
+	if info := c.do(1, "INFO", "keyspace"); strings.Contains(info, "keys=") {
+		t.Errorf("the importing node still has keys:\n%s", info)
+	}
+	if info := c.do(0, "INFO", "keyspace"); !strings.Contains(info, "db1:keys=1,") {
+		t.Errorf("the owner has lost its copy:\n%s", info)
+	}
 }
 
 func TestFixDoesNotReverseDeclinedMigration(t *testing.T) {

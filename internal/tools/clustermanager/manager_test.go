@@ -3,7 +3,6 @@ package clustermanager
 import (
 	"bufio"
 	"encoding/json"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -29,41 +28,6 @@ func (f *fakeNode) Reply() (v resp.Value, err error) {
 
 func refused(text string) resp.Value { return resp.Value{Type: resp.TypeError, Str: text} }
 func bulk(text string) resp.Value    { return resp.Value{Type: resp.TypeBulk, Str: text} }
-
-// holding returns a node with the given values. It rejects DEBUG unless digests is set.
-func holding(values map[string]string, digests bool) *fakeNode {
-	return &fakeNode{answer: func(args []string) resp.Value {
-		switch {
-		case args[0] == "ASKING":
-			return resp.Value{Type: resp.TypeStatus, Str: "OK"}
-		case args[0] == "DUMP" && values[args[1]] == "":
-			return refused("ASK 7 10.0.0.2:7000")
-		case args[0] == "DUMP":
-			return bulk("dump of " + values[args[1]])
-		case !digests:
-			return refused("ERR DEBUG command not allowed.")
-		}
-		v := resp.Value{Type: resp.TypeArray}
-		for _, key := range args[2:] {
-			v.Elems = append(v.Elems, bulk(strings.Repeat("0", 20)+values[key]))
-		}
-		return v
-	}}
-}
-
-func TestCompare(t *testing.T) {
-	a, b := &plan.Node{Host: "a"}, &plan.Node{Host: "b"}
-	for _, digests := range []struct{ a, b bool }{{true, true}, {true, false}, {false, true}, {false, false}} {
-		m := Manager{conns: map[*plan.Node]Conn{
-			a: holding(map[string]string{"same": "1", "other": "1", "left": "1"}, digests.a),
-			b: holding(map[string]string{"same": "1", "other": "2", "gone": "1"}, digests.b),
-		}}
-		different, err := m.differingKeys(a, b, []string{"same", "other", "left", "gone"})
-		if err != nil || !slices.Equal(different, []string{"other"}) {
-			t.Errorf("%+v: %v, %v", digests, different, err)
-		}
-	}
-}
 
 // TestMoveFailsMidway checks that when a key is rejected during a move, the slot is not reassigned and the error names
 // it.

@@ -1,14 +1,11 @@
 package clustermanager
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
@@ -197,7 +194,7 @@ func (m *Manager) moveKeysInDB(db, slot int, src, dst *plan.Node, dots bool) err
 		}
 		err = m.migrate(db, src, dst, keys, false)
 		if strings.Contains(errorReply(err), "BUSYKEY") {
-			err = m.replaceKeys(db, src, dst, keys)
+			err = m.resolveDuplicates(db, slot, src, dst, keys)
 		}
 		if err != nil {
 			return err
@@ -244,134 +241,4 @@ func (m *Manager) migrateAuth() []string {
 		return []string{"AUTH", m.Pass}
 	}
 	return []string{"AUTH2", m.User, m.Pass}
-}
-
-// replaceKeys migrates a batch of keys when some already exist on the target, as after an interrupted move. Unless
-// --cluster-replace is set, a key that exists on both nodes must have the same value on both.
-func (m *Manager) replaceKeys(db int, src, dst *plan.Node, keys []string) error {
-	m.logf(plan.Warning, "\n*** Target key exists\n")
-	if !m.Replace {
-		m.logf(plan.Warning, "*** Checking key values on both nodes...\n")
-		if err := m.checkSameValues(src, dst, keys); err != nil {
-			return err
-		}
-	}
-	m.logf(plan.Warning, "*** Replacing target keys...\n")
-	return m.migrate(db, src, dst, keys, true)
-}
-
-// checkSameValues fails if one of the keys exists on both nodes with different values or TTLs.
-func (m *Manager) checkSameValues(src, dst *plan.Node, keys []string) error {
-	var different []string
-	err := m.whenClusterIsUp(func() (err error) {
-		different, err = m.differingKeys(src, dst, keys)
-		if err == nil && len(different) == 0 {
-			different, err = m.differingTTLs(src, dst, keys)
-		}
-		return err
-	})
-	if err != nil {
-		m.logf(plan.Error, "*** Value check failed!\n")
-		return err
-	}
-	if len(different) > 0 {
-		return failf("*** Found %d key(s) in both source node and target node having different values or TTLs.\n"+
-			"    Source node: %s\n    Target node: %s\n    Keys(s):\n    - %s\n"+
-			"Either value may be the current one. Delete the unwanted copies (send ASKING first on a node that "+
-			"imports the slot), or use --cluster-replace to keep the values of the source node.",
-			len(different), src.Addr(), dst.Addr(), strings.Join(different, "\n    - "))
-	}
-	return nil
-}
-
-// differingKeys returns the keys that exist on both nodes with different values.
-func (m *Manager) differingKeys(a, b *plan.Node, keys []string) (different []string, err error) {
-	for _, read := range []func(*plan.Node, []string) ([]string, error){m.digests, m.dumps} {
-		var ofA, ofB []string
-		if ofA, err = read(a, keys); err == nil {
-			ofB, err = read(b, keys)
-		}
-		if err != nil {
-			continue // DEBUG may be disabled; fall back to DUMP
-		}
-		for i, key := range keys {
-			if ofA[i] != "" && ofB[i] != "" && ofA[i] != ofB[i] {
-				different = append(different, key)
-			}
-		}
-		return different, nil
-	}
-	return nil, err
-}
-
-// differingTTLs returns the keys that exist on both nodes with different TTLs.
-func (m *Manager) differingTTLs(a, b *plan.Node, keys []string) (different []string, err error) {
-	const (
-		persistent = -1
-		missing    = -2
-		// MIGRATE sends a relative TTL and the nodes answer in turn, so even a fresh copy differs by the latency.
-		toleranceMs = 1000
-	)
-	ofA, err := m.readEach(a, "PTTL", keys, resp.Value{Int: missing})
-	if err != nil {
-		return nil, err
-	}
-	ofB, err := m.readEach(b, "PTTL", keys, resp.Value{Int: missing})
-	if err != nil {
-		return nil, err
-	}
-	for i, key := range keys {
-		low, high := min(ofA[i].Int, ofB[i].Int), max(ofA[i].Int, ofB[i].Int)
-		if low == missing || low == high {
-			continue
-		}
-		if low == persistent || high-low > toleranceMs {
-			different = append(different, key)
-		}
-	}
-	return different, nil
-}
-
-// digests returns the DEBUG DIGEST-VALUE of each key, or "" for a missing key.
-func (m *Manager) digests(n *plan.Node, keys []string) ([]string, error) {
-	v, err := m.do(n, slices.Concat([]string{"DEBUG", "DIGEST-VALUE"}, keys)...)
-	if err != nil {
-		return nil, err
-	}
-	sums := stringsOf(v)
-	if len(sums) != len(keys) {
-		return nil, &nodeError{addr: n.Addr(), text: "wrong number of digests in the reply"}
-	}
-	for i, sum := range sums {
-		sums[i] = strings.TrimLeft(sum, "0")
-	}
-	return sums, nil
-}
-
-// dumps returns the DUMP payload of each key, or "" for a missing key. Comparing payloads is conservative: two equal
-// large sets or hashes may appear to differ, but different values never appear equal.
-func (m *Manager) dumps(n *plan.Node, keys []string) ([]string, error) {
-	replies, err := m.readEach(n, "DUMP", keys, resp.Value{})
-	return stringsOf(resp.Value{Elems: replies}), err
-}
-
-// readEach runs a command on each key of an open slot, and returns the replies. For a key that has already moved to the
-// other node, it returns ifMoved.
-func (m *Manager) readEach(n *plan.Node, command string, keys []string, ifMoved resp.Value) ([]resp.Value, error) {
-	for _, key := range keys {
-		m.conns[n].Send("ASKING") // without it, a node that is importing the slot would redirect the command
-		m.conns[n].Send(command, key)
-	}
-	var replies []resp.Value
-	var firstErr error
-	for range keys {
-		_, askingErr := m.reply(n)
-		v, err := m.reply(n)
-		if strings.HasPrefix(errorReply(err), "ASK ") {
-			v, err = ifMoved, nil
-		}
-		firstErr = cmp.Or(firstErr, askingErr, err)
-		replies = append(replies, v)
-	}
-	return replies, firstErr
 }

@@ -1,9 +1,7 @@
 package clustermanager
 
 import (
-	"math"
 	"slices"
-	"strconv"
 
 	"vermilion/internal/tools/clustermanager/plan"
 	"vermilion/internal/tools/remote"
@@ -42,28 +40,4 @@ func (m *Manager) confirmEviction(n *plan.Node) error {
 	m.logf(plan.Warning, "*** The repair moves keys to %s, which evicts keys if it reaches maxmemory. To rule that "+
 		"out, first run CONFIG SET maxmemory-policy noeviction there.\n", n.Addr())
 	return m.awaitApproval(func() (bool, error) { return m.confirm("Move the keys anyway?") })
-}
-
-// checkDuplicates fails if a key of the slot has different values on the two nodes, in the selected database.
-func (m *Manager) checkDuplicates(slot int, src, dst *plan.Node) error {
-	var duplicates []string
-	seen := make(map[string]bool)
-	for _, n := range []*plan.Node{src, dst} {
-		v, err := m.do(n, "CLUSTER", "GETKEYSINSLOT", strconv.Itoa(slot), strconv.Itoa(math.MaxInt32))
-		if err != nil {
-			return err
-		}
-		for _, key := range stringsOf(v) {
-			if seen[key] {
-				duplicates = append(duplicates, key)
-			}
-			seen[key] = true
-		}
-	}
-	for batch := range slices.Chunk(duplicates, max(1, m.Pipeline)) {
-		if err := m.checkSameValues(src, dst, batch); err != nil {
-			return err
-		}
-	}
-	return nil
 }
