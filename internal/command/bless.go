@@ -1,6 +1,8 @@
 package command
 
 import (
+	"vermilion/internal/acl"
+	"vermilion/internal/cmdtable"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 )
@@ -28,6 +30,23 @@ func bless(c *Ctx, on bool, event string) {
 		c.W.Dirty++
 		c.Int(1)
 	}
+}
+
+// blessCommand returns the command that protects a key from eviction.
+func blessCommand(key []byte) [][]byte {
+	return [][]byte{[]byte("BLESS"), []byte("SET"), key, []byte("NO-EVICT")}
+}
+
+// allowBless reports whether the user may protect the command's first key. If not, it replies with an error.
+func (c *Ctx) allowBless() bool {
+	key := c.Keys[0].Name
+	argv := blessCommand(key)
+	row := cmdtable.Lookup(argv[0]).LookupSub(argv[1])
+	if c.User == nil || c.User.AllowsKey(row, argv, c.DB.Index, key, acl.Write) {
+		return true
+	}
+	c.Error("NOPERM No permissions to run 'bless|set' on the key, which the NO-EVICT option requires")
+	return false
 }
 
 func blessGet(c *Ctx) {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"vermilion/internal/base/num"
@@ -70,6 +71,7 @@ func (c *Ctx) appendPayload(dst []byte, k keyspace.Key, e entry.Entry) []byte {
 // restoreOptions holds the options of RESTORE.
 type restoreOptions struct {
 	replace, absolute bool
+	noEvict           bool
 	idle, freq        int64 // -1 if not given
 }
 
@@ -83,6 +85,8 @@ func (c *Ctx) parseRestoreOptions() (o restoreOptions, ok bool) {
 			o.replace = true
 		case c.Is(i, "absttl"):
 			o.absolute = true
+		case c.Is(i, "no-evict"):
+			o.noEvict = true
 		case c.Is(i, "idletime") && more && o.freq < 0:
 			i++
 			if o.idle, ok = c.IntArg(i); !ok {
@@ -107,10 +111,11 @@ func (c *Ctx) parseRestoreOptions() (o restoreOptions, ok bool) {
 	return o, true
 }
 
-// restore implements RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency].
+// restore implements RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency] [NO-EVICT].
+// Redis lacks the last option, with which MIGRATE moves a key and its protection from eviction in one step.
 func restore(c *Ctx) {
 	o, ok := c.parseRestoreOptions()
-	if !ok {
+	if !ok || (o.noEvict && !c.allowBless()) {
 		return
 	}
 	k := c.Keys[0]
@@ -156,7 +161,7 @@ func restore(c *Ctx) {
 		c.Payloads.Sanitized.Add(restored.Sanitized())
 	}
 	// a payload does not record whether BLESS has exempted the key from eviction, so keep the old key's setting
-	blessed := found && c.DB.Blessed(k)
+	blessed := o.noEvict || (found && c.DB.Blessed(k))
 	if found {
 		c.DB.Delete(c.W, k, c.Cfg.LazyfreeLazyServerDel)
 	}
@@ -178,7 +183,7 @@ func restore(c *Ctx) {
 	c.notifyOverwritten(c.DB, k, oldType, e.Type())
 	c.DB.Compress(c.W, k)
 	c.OK()
-	c.rewriteRestore(expiry, o.absolute)
+	c.rewriteRestore(expiry, o)
 }
 
 // refusePayload replies to a RESTORE whose value could not be built.
@@ -212,12 +217,24 @@ func (c *Ctx) finishExpiredRestore(replaced bool) {
 }
 
 // rewriteRestore propagates RESTORE with an absolute expiry (ABSTTL), so that the key expires at the same time when the
-// command is replayed later.
-func (c *Ctx) rewriteRestore(expiry int64, absolute bool) {
-	if expiry == 0 || absolute || !c.Propagating() {
+// command is replayed later. NO-EVICT becomes a separate BLESS, so that a Redis replica still restores the key.
+func (c *Ctx) rewriteRestore(expiry int64, o restoreOptions) {
+	isRelative := expiry != 0 && !o.absolute
+	if !c.Propagating() || (!isRelative && !o.noEvict) {
 		return
 	}
-	argv := append([][]byte(nil), c.Args...)
-	argv[2] = num.AppendInt(nil, expiry)
-	c.Rewrite(append(argv, []byte("ABSTTL"))...)
+	argv := slices.Clone(c.Args[:4])
+	for i := 4; i < len(c.Args); i++ {
+		if !c.Is(i, "no-evict") {
+			argv = append(argv, c.Args[i])
+		}
+	}
+	if isRelative {
+		argv[2] = num.AppendInt(nil, expiry)
+		argv = append(argv, []byte("ABSTTL"))
+	}
+	c.Rewrite(argv...)
+	if o.noEvict {
+		c.Rewrite(blessCommand(c.Keys[0].Name)...)
+	}
 }

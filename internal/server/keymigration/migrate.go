@@ -40,9 +40,11 @@ type migration struct {
 	auth       []string // the AUTH command with its arguments, or nil
 	compress   bool     // the target should turn on value-compression
 
-	keys        []keyspace.Key // the requested keys that exist on this server
+	keys        []keyspace.Key // the keys to send: at first, all requested keys that exist on this server
 	accepted    []keyspace.Key // the keys that the target has restored
 	targetError string         // the target's first error reply
+
+	withoutBless bool // the target has rejected the NO-EVICT option of RESTORE, as Redis and Valkey do
 }
 
 // migrate implements MIGRATE host port key|"" destination-db timeout [COPY] [REPLACE] [AUTH password] [AUTH2 username
@@ -169,12 +171,17 @@ func (m *migration) exchange(c *command.Ctx, t *listen.Link) (failure string, er
 		}
 	}
 	t.DB = m.db
+	setupOK := true // if AUTH or SELECT fails, the keys are rejected or go to the wrong database
 	for range required {
-		if _, err := m.receive(t); err != nil {
+		reply, err := t.Receive()
+		if err != nil {
 			return errMigrateRead, err
 		}
+		if reply.IsError() {
+			m.recordError(t, reply)
+			setupOK = false
+		}
 	}
-	setupOK := m.targetError == "" // if AUTH or SELECT failed, the keys were rejected or went to the wrong database
 	if len(setup) > required {
 		reply, err := t.Receive() // a refusal, as from Redis or Valkey, does not stop the migration
 		if err != nil {
@@ -182,16 +189,16 @@ func (m *migration) exchange(c *command.Ctx, t *listen.Link) (failure string, er
 		}
 		t.Compresses = !reply.IsError()
 	}
-	for _, k := range m.keys {
-		ok, err := m.receive(t)
-		if err != nil {
-			return errMigrateRead, err
-		}
-		if ok && setupOK {
-			m.accepted = append(m.accepted, k)
-		}
+	again, err := m.receiveRestores(c, t, setupOK)
+	if err != nil {
+		return errMigrateRead, err
 	}
-	return "", nil
+	if len(again) == 0 {
+		return "", nil
+	}
+	m.keys = again
+	m.withoutBless = true
+	return m.exchange(c, t)
 }
 
 // request encodes the setup commands, followed by a RESTORE for each key.
@@ -212,23 +219,45 @@ func (m *migration) request(c *command.Ctx, setup [][]string) (out []byte) {
 		if m.replace {
 			argv = append(argv, []byte("REPLACE"))
 		}
+		if m.sendsNoEvict(c, k) {
+			argv = append(argv, []byte("NO-EVICT"))
+		}
 		out = resp.AppendCommandArgs(out, argv)
 	}
 	return out
 }
 
-// receive reads a reply. ok is false for an error reply. After an error, the database selected on the connection is
-// unknown, so the next MIGRATE sends SELECT again.
-func (m *migration) receive(t *listen.Link) (ok bool, err error) {
-	reply, err := t.Receive()
-	if err != nil || !reply.IsError() {
-		return err == nil, err
+// sendsNoEvict reports whether the RESTORE for k asks the target to protect the key from eviction.
+func (m *migration) sendsNoEvict(c *command.Ctx, k keyspace.Key) bool {
+	return !m.withoutBless && c.DB.Blessed(k)
+}
+
+// receiveRestores reads the reply to each RESTORE, and records the accepted keys unless the setup has failed. It
+// returns the keys that must be sent again, because the target does not know the NO-EVICT option.
+func (m *migration) receiveRestores(c *command.Ctx, t *listen.Link, setupOK bool) (again []keyspace.Key, err error) {
+	for _, k := range m.keys {
+		reply, err := t.Receive()
+		switch {
+		case err != nil:
+			return nil, err
+		case reply.Str == command.ErrSyntax && m.sendsNoEvict(c, k) && setupOK:
+			again = append(again, k)
+		case reply.IsError():
+			m.recordError(t, reply)
+		case setupOK:
+			m.accepted = append(m.accepted, k)
+		}
 	}
+	return again, nil
+}
+
+// recordError notes an error reply. After an error, the database selected on the connection is unknown, so the next
+// MIGRATE sends SELECT again.
+func (m *migration) recordError(t *listen.Link, reply resp.Value) {
 	t.DB = -1
 	if m.targetError == "" {
 		m.targetError = reply.Str
 	}
-	return false, nil
 }
 
 // deleteAccepted deletes the keys that the target has accepted, and propagates the MIGRATE command as a DEL. A key that

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -150,4 +151,43 @@ func TestMigrateDeletesOnlyAcceptedKeys(t *testing.T) {
 	source.Want(migrate+"replace keys b", "OK")
 	source.Want("dbsize", "0")
 	target.Want("get b", "new")
+}
+
+// TestMigrateKeepsProtection checks that a key moves only together with its protection from eviction,
+// and that a key that makes RESTORE fail does not get that protection.
+func TestMigrateKeepsProtection(t *testing.T) {
+	port := servertest.FreePort(t)
+	source, target := servertest.Start(t, 1).Dial(), servertest.Start(t, 1).Dial()
+	target.Want(fmt.Sprint("config set bind 127.0.0.1 port ", port), "OK")
+	source.Want("mset a new b new c new", "OK")
+	source.Want("bless set a no-evict", "1")
+	source.Want("bless set b no-evict", "1")
+	target.Want("set b old", "OK")
+	migrate := fmt.Sprintf(`migrate 127.0.0.1 %d "" 0 60000 `, port)
+	source.Want(migrate+"keys a b c",
+		"-ERR Target instance replied with error: BUSYKEY Target key name already exists.")
+	if got := target.Line("bless scan 0 no-evict").Elems[1].Elems; len(got) != 1 || got[0].Str != "a" {
+		t.Errorf("the target protects %v, want only a", got)
+	}
+	target.Want("acl setuser default -bless", "OK")
+	if v := source.Line(migrate + "replace keys b"); !strings.Contains(v.Str, "NOPERM") {
+		t.Errorf("MIGRATE = %s, want NOPERM", v)
+	}
+	source.Want("mget a b c", "*[null $new null ]")
+	target.Want("get b", "old")
+}
+
+// TestMigrateProtectedKeyToOracle checks that a target without BLESS receives the key, even after another key of the
+// batch has failed.
+func TestMigrateProtectedKeyToOracle(t *testing.T) {
+	source, target := servertest.Start(t, 1).Dial(), servertest.DialOracle(t, oracletest.Start(t))
+	port := servertest.FreePort(t)
+	target.Want(fmt.Sprint("config set bind 127.0.0.1 port ", port), "OK")
+	target.Want("set a old", "OK")
+	source.Want("mset a new b new", "OK")
+	source.Want("bless set b no-evict", "1")
+	source.Want(fmt.Sprintf(`migrate 127.0.0.1 %d "" 0 60000 keys a b`, port),
+		"-ERR Target instance replied with error: BUSYKEY Target key name already exists.")
+	source.Want("mget a b", "*[$new null ]")
+	target.Want("mget a b", "*[$old $new ]")
 }

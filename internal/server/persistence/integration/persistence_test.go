@@ -111,6 +111,19 @@ func TestBlessedKeysAreKept(t *testing.T) {
 	}
 }
 
+func TestRestoreWithNoEvictIsReplayed(t *testing.T) {
+	c := servertest.StartWithAOF(t, faulty.New(1)).Dial()
+	c.Want("set plain 1", "OK")
+	payload := c.Line("dump plain").Str
+	if v := c.Do("restore", "copy", "1000000", payload, "no-evict", "replace"); v.IsError() {
+		t.Fatal(v.Str)
+	}
+	expiry := c.Line("pexpiretime copy").Int
+	c.Want("debug loadaof", "OK")
+	c.Want("bless get copy", "*[$NO-EVICT ]")
+	c.Want("pexpiretime copy", fmt.Sprint(expiry))
+}
+
 func TestSaveRule(t *testing.T) {
 	files, data := onFaulty(t)
 	c := servertest.Start(t, 1, data).Dial()
