@@ -22,9 +22,7 @@ func startWithOpenSlot(t *testing.T) *cluster {
 	c := start(t, oracle.Ours(t), 3, "--cluster-databases", "2")
 	c.manage("create", c.nodes[0].Addr, c.nodes[1].Addr, c.nodes[2].Addr)
 	for i := range c.nodes {
-		oracle.Eventually(t, "the cluster works", func() bool {
-			return strings.Contains(c.do(i, "CLUSTER", "INFO"), "cluster_state:ok")
-		})
+		c.awaitReply(i, "cluster_state:ok", "CLUSTER", "INFO")
 	}
 	for i := range keysInOpenSlot {
 		c.do(0, "SET", fmt.Sprint("{06S}", i), "value")
@@ -41,12 +39,12 @@ func (c *cluster) setLastKey(node int, value string, options ...string) {
 }
 
 // doInLastDatabase sends a command to a node that owns or imports the command's slot.
-func (c *cluster) doInLastDatabase(node int, args ...string) {
+func (c *cluster) doInLastDatabase(node int, args ...string) string {
 	client := c.nodes[node].Client(c.T)
 	client.Must(c.T, "AUTH", password)
 	client.Must(c.T, "SELECT", "1")
 	client.Must(c.T, "ASKING")
-	client.Must(c.T, args...)
+	return string(client.Must(c.T, args...).Text)
 }
 
 // expectKeysOn checks that a node has all keys of database 0.
@@ -86,7 +84,7 @@ func TestFixComparesBeforeMoving(t *testing.T) {
 
 func TestFixLeavesChoiceOfOwner(t *testing.T) {
 	c := startWithOpenSlot(t)
-	c.setLastKey(1, "source")
+	c.doInLastDatabase(1, "SET", "{06S}moved", "value")
 	for i := range c.nodes {
 		c.do(i, "CLUSTER", "DELSLOTS", "0")
 	}
@@ -96,6 +94,9 @@ func TestFixLeavesChoiceOfOwner(t *testing.T) {
 	c.compare("All nodes agree", "check", c.nodes[0].Addr)
 	c.manage("fix", c.nodes[0].Addr)
 	c.expectKeysOn(0) // DELSLOTS has ended the migration
+	if got := c.doInLastDatabase(0, "GET", "{06S}moved"); got != "value" {
+		t.Errorf("the key that had moved is %q", got)
+	}
 }
 
 // runWithPause runs a subcommand, and calls meanwhile before it answers the first prompt. It returns the output that
@@ -175,41 +176,6 @@ func TestReshardDropsStalePlan(t *testing.T) {
 			}
 			c.expectKeysOn(1)
 		})
-	}
-}
-
-func TestFixComparesTTLs(t *testing.T) {
-	c := startWithOpenSlot(t)
-	c.setLastKey(0, "same", "PXAT", "9000000000000")
-	c.setLastKey(1, "same", "PXAT", "9000000000001")
-	c.expectFixToStop("or TTLs")
-	c.setLastKey(1, "same")
-	c.expectFixToStop("or TTLs")
-	c.setLastKey(1, "same", "PXAT", "9000000000000")
-	c.manage("fix", c.nodes[0].Addr)
-	c.expectKeysOn(1)
-}
-
-func TestFixComparesConsumerGroups(t *testing.T) {
-	c := startWithOpenSlot(t)
-	c.do(0, "CLUSTER", "SETSLOT", "0", "STABLE")
-	for node := range 2 {
-		c.doInLastDatabase(node, "XADD", "{06S}stream", "1-1", "field", "value")
-	}
-	c.doInLastDatabase(1, "XGROUP", "CREATE", "{06S}stream", "workers", "0")
-	c.expectFixToStop("having different values")
-}
-
-func TestFixDeletesIdenticalCopy(t *testing.T) {
-	c := startWithOpenSlot(t)
-	c.setLastKey(1, "source")
-	c.do(0, "CLUSTER", "SETSLOT", "0", "STABLE")
-	c.manage("fix", c.nodes[0].Addr)
-	if info := c.do(1, "INFO", "keyspace"); strings.Contains(info, "keys=") {
-		t.Errorf("the importing node still has keys:\n%s", info)
-	}
-	if info := c.do(0, "INFO", "keyspace"); !strings.Contains(info, "db1:keys=1,") {
-		t.Errorf("the owner has lost its copy:\n%s", info)
 	}
 }
 

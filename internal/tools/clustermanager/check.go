@@ -205,6 +205,9 @@ func (m *Manager) closeSlots() error {
 	}
 	repairs := make([][]plan.Step, len(open))
 	for i, slot := range open {
+		if err := plan.CheckTarget(slot, holders[slot]); err != nil {
+			return failf("[ERR] %s", err)
+		}
 		repairs[i] = plan.FixOpen(slot, holders[slot])
 	}
 	if err := m.reviewRepair(slices.Concat(repairs...)); err != nil {

@@ -26,10 +26,8 @@ func (s fakeSlot) answer(args []string, target fakeSlot) resp.Value {
 		return list
 	case "DUMP":
 		return bulk(s[args[1]])
-	case "PEXPIRETIME":
+	case "PTTL":
 		return resp.Value{Type: resp.TypeInt, Int: -1}
-	case "DEL":
-		delete(s, args[1])
 	case "MIGRATE":
 		return s.migrate(args, target)
 	default:
@@ -54,7 +52,7 @@ func (s fakeSlot) migrate(args []string, target fakeSlot) resp.Value {
 }
 
 // TestWriteAfterComparison checks that a client's write to the slot's owner survives if it arrives after the two
-// copies of the key were found to be identical.
+// copies of the key were found to be identical. Only a target that is not the owner may be overwritten.
 func TestWriteAfterComparison(t *testing.T) {
 	for _, ownerIsSource := range []bool{true, false} {
 		src, dst := &plan.Node{Host: "a"}, &plan.Node{Host: "b"}
@@ -65,21 +63,24 @@ func TestWriteAfterComparison(t *testing.T) {
 			owner, onOwner = src, onSrc
 		}
 		owner.Slots.Add(7)
+		want := maps.Clone(onDst)
+		want["source"] = "1"
 		m := Manager{Out: bufio.NewWriter(io.Discard), conns: map[*plan.Node]Conn{
 			src: &fakeNode{answer: func(args []string) resp.Value { return onSrc.answer(args, onDst) }},
 			dst: &fakeNode{answer: func(args []string) resp.Value {
-				if args[0] == "PEXPIRETIME" { // the last read of the comparison
+				if args[0] == "PTTL" { // the last read of the comparison
 					onOwner["both"] = "new"
+					want["both"] = "new"
 				}
 				return onDst.answer(args, nil)
 			}},
 		}}
-		if err := m.moveKeys(7, src, dst, false, false); err != nil {
-			t.Fatal(err)
+		err := m.moveKeys(7, src, dst, false, false)
+		if !maps.Equal(onDst, want) {
+			t.Errorf("owner %s: the target has %v, want %v", owner.Host, onDst, want)
 		}
-		want := fakeSlot{"both": "new", "source": "1", "target": "2"}
-		if len(onSrc) > 0 || !maps.Equal(onDst, want) {
-			t.Errorf("owner %s: the source has %v and the target %v, want only %v", owner.Host, onSrc, onDst, want)
+		if moved := len(onSrc) == 0; moved != ownerIsSource || moved != (err == nil) {
+			t.Errorf("owner %s: the source has %v, and the error is %v", owner.Host, onSrc, err)
 		}
 	}
 }

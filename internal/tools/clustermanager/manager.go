@@ -100,6 +100,8 @@ type Manager struct {
 	problems    int       // number of problems found by the cluster check
 	repair      bool      // the cluster check should also repair the problems that it finds
 
+	confirmed map[sourceKey]bool // the copies that the user has allowed to overwrite those of the slot's owner
+
 	durable bool                       // the shards are Raft groups, according to the last node that was opened
 	groups  map[*plan.Node][]plan.Node // the nodes of each master's group; see followLeader
 

@@ -166,15 +166,7 @@ func (m *Manager) migrateSlot(slot int, src, dst *plan.Node, multiDB, verbose bo
 
 // moveKeys migrates all keys of a slot, in every database if multiDB is set.
 func (m *Manager) moveKeys(slot int, src, dst *plan.Node, multiDB, dots bool) error {
-	nodes := []*plan.Node{src, dst}
-	if m.repair && !m.Replace {
-		// A conflict shows that one node's keys may all be outdated. Find it while the two sets are still separate.
-		err := m.eachDatabase(nodes, multiDB, func(int) error { return m.checkDuplicates(slot, src, dst) })
-		if err != nil {
-			return err
-		}
-	}
-	return m.eachDatabase(nodes, multiDB, func(db int) error {
+	return m.eachDatabase([]*plan.Node{src, dst}, multiDB, func(db int) error {
 		return m.moveKeysInDB(db, slot, src, dst, dots)
 	})
 }
@@ -194,7 +186,7 @@ func (m *Manager) moveKeysInDB(db, slot int, src, dst *plan.Node, dots bool) err
 		}
 		err = m.migrate(db, src, dst, keys, false)
 		if strings.Contains(errorReply(err), "BUSYKEY") {
-			err = m.resolveDuplicates(db, slot, src, dst, keys)
+			err = m.replaceKeys(db, slot, src, dst, keys)
 		}
 		if err != nil {
 			return err

@@ -243,6 +243,18 @@ func (m *Manager) eachDatabase(nodes []*plan.Node, multiDB bool, fn func(db int)
 	return cmp.Or(err, m.doAll(nodes, "SELECT", "0"))
 }
 
+// inDatabase calls fn with database db selected on the nodes, and then selects database 0 again.
+func (m *Manager) inDatabase(nodes []*plan.Node, db int, fn func() error) error {
+	if db == 0 {
+		return fn()
+	}
+	err := m.doAll(nodes, "SELECT", strconv.Itoa(db))
+	if err == nil {
+		err = fn()
+	}
+	return cmp.Or(err, m.doAll(nodes, "SELECT", "0"))
+}
+
 // countKeys returns how many keys each master has in each of the slots, in all databases.
 func (m *Manager) countKeys(slots ...int) (map[int][]plan.Holder, error) {
 	holders := make(map[int][]plan.Holder, len(slots))

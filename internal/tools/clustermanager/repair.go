@@ -7,9 +7,13 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-// reviewRepair is like review, but also needs the user's consent if keys move to a master that may evict keys for them.
-// Unlike in a resharding, the user has not chosen that master. How much memory the keys will take there is unknown.
+// reviewRepair is like review, but also needs the user's decision if the steps would overwrite keys, or move keys to a
+// master that may evict keys for them. Unlike in a resharding, the user has not chosen that master. How much memory the
+// keys will take there is unknown.
 func (m *Manager) reviewRepair(steps []plan.Step) error {
+	if err := m.reviewDuplicates(steps); err != nil {
+		return err
+	}
 	changes, err := m.changes(steps)
 	if err != nil {
 		return err

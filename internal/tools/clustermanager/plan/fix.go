@@ -84,21 +84,40 @@ func (h Holder) claim(slot int) claim {
 }
 
 // clearOwner returns the only master that owns a slot. It returns nil if there is none, or if another master has keys
-// in the slot that no migration from the owner accounts for.
+// in the slot while no migration from the owner is under way.
 func clearOwner(slot int, masters []Holder) *Node {
 	owner := chooseOwner(slot, masters)
 	if !owner.Slots.Has(slot) {
 		return nil
 	}
 	target, _ := openPeer(owner.Migrating, slot)
+	isUnderWay := slices.ContainsFunc(masters, func(m Holder) bool { return m.ID == target && m.imports(slot) })
 	for _, m := range Owners(slot, masters) {
-		_, isImporting := openPeer(m.Importing, slot)
-		isTarget := isImporting && m.ID == target && !m.Slots.Has(slot)
-		if m.Node != owner && !isTarget {
+		if m.Node != owner && (m.Slots.Has(slot) || !isUnderWay || !m.imports(slot)) {
 			return nil
 		}
 	}
 	return owner
+}
+
+func (h Holder) imports(slot int) bool {
+	_, isImporting := openPeer(h.Importing, slot)
+	return isImporting
+}
+
+// CheckTarget fails if a slot is migrating to a node that is no longer a master. In Redis, a replica that replaces the
+// target inherits its keys, but not its importing state, and Redis 8.8 does not even count them. Closing the slot would
+// hide the only copies of those keys.
+func CheckTarget(slot int, masters []Holder) error {
+	owner := chooseOwner(slot, masters)
+	target, isMigrating := openPeer(owner.Migrating, slot)
+	if !isMigrating || slices.ContainsFunc(masters, func(m Holder) bool { return m.ID == target }) {
+		return nil
+	}
+	return fmt.Errorf("slot %d is migrating to %s, which is no longer a reachable master.\n"+
+		"If a replica has replaced it, run CLUSTER SETSLOT %[1]d IMPORTING %[3]s on that node, and CLUSTER SETSLOT "+
+		"%[1]d MIGRATING <its ID> on %[4]s. To give up the keys that have moved, run CLUSTER SETSLOT %[1]d STABLE on "+
+		"%[4]s instead. Then fix again", slot, target, owner.ID, owner.Addr())
 }
 
 // steps accumulates the plan for one slot.
@@ -209,7 +228,7 @@ func FixOpen(slot int, masters []Holder) []Step {
 		s.printf(Info, ">>> Case 1: Moving slot %d from %s to %s\n", slot, owner.Addr(), importing[0].Addr())
 		s.add(MoveSlot, owner, importing[0])
 	case len(importing) > 1:
-		s.chooseTarget(owner, importing)
+		s.chooseTarget(owner, importing, masters)
 	case len(migrating) == 1:
 		s.printf(Info, ">>> Case 4: Closing slot %d on %s\n", slot, owner.Addr())
 		s.add(SetStable, owner, nil)
@@ -287,7 +306,7 @@ func (s *steps) returnKeys(importing []*Node, masters []Holder, owner *Node) {
 
 // chooseTarget handles several importing masters. It completes the migration if the owner is migrating to one of them,
 // and otherwise rolls it back.
-func (s *steps) chooseTarget(owner *Node, importing []*Node) {
+func (s *steps) chooseTarget(owner *Node, importing []*Node, masters []Holder) {
 	target, _ := openPeer(owner.Migrating, s.slot)
 	to := ByID(importing, target)
 	if to != nil {
@@ -298,9 +317,9 @@ func (s *steps) chooseTarget(owner *Node, importing []*Node) {
 		s.printf(Info, ">>> Case 3: Closing slot %d on both migrating and importing nodes.\n", s.slot)
 		s.add(SetStable, owner, nil)
 	}
-	for _, n := range importing {
-		if n != to {
-			s.add(SetStable, n, nil)
+	for _, m := range masters {
+		if m.Node != to && slices.Contains(importing, m.Node) {
+			s.gather(m, cmp.Or(to, owner))
 		}
 	}
 }

@@ -169,6 +169,24 @@ func TestFixOwnersAndCover(t *testing.T) {
 	})
 }
 
+// Rolling the migration back would hide the target's keys from clients until they have moved.
+func TestFixOpenCompletesMigrationBeforeOtherImports(t *testing.T) {
+	source := &Node{ID: "source", Migrating: []OpenSlot{{slot, "target"}}}
+	target := &Node{ID: "target", Importing: []OpenSlot{{slot, "source"}}}
+	other := &Node{ID: "other", Importing: []OpenSlot{{slot, "source"}}}
+	source.Slots.Add(slot)
+	steps := FixOpen(slot, []Holder{{other, 1}, {source, 5}, {target, 5}})
+	steps = slices.DeleteFunc(steps, func(s Step) bool { return s.Action == Print })
+	want := []Step{
+		{Action: MoveSlot, Slot: slot, Node: source, To: target},
+		{Action: MoveKeys, Slot: slot, Node: other, To: target},
+		{Action: SetStable, Slot: slot, Node: other},
+	}
+	if !slices.Equal(steps, want) {
+		t.Errorf("got %+v, want %+v", steps, want)
+	}
+}
+
 // Any other repair would hide some keys from clients while it runs.
 func TestFixOpenCompletesMigration(t *testing.T) {
 	source := &Node{ID: "source", Migrating: []OpenSlot{{slot, "target"}}}
