@@ -206,6 +206,16 @@ func TestFixMovesNothingWithoutAllMasters(t *testing.T) {
 	}
 }
 
+func TestFixGivesUpUnreachableTarget(t *testing.T) {
+	c := startWithOpenSlot(t)
+	defer c.lockOut(1)()
+	c.manage("fix", c.nodes[0].Addr, "--cluster-fix-with-unreachable-masters")
+	if nodes := c.do(0, "CLUSTER", "NODES"); strings.Contains(nodes, "[") {
+		t.Fatalf("the slot is still open:\n%s", nodes)
+	}
+	c.expectKeysOn(0)
+}
+
 func TestFixNoticesReturningMaster(t *testing.T) {
 	c := startWithOpenSlot(t)
 	output := c.runWithPause("fix", c.lockOut(2), "yes\n", "--cluster-fix-with-unreachable-masters")

@@ -184,11 +184,16 @@ func (m *Manager) beginRepair() error {
 	switch {
 	case len(plan.Masters(m.nodes)) == 0:
 		return failf("[ERR] No master can be reached. Impossible to fix.")
-	case m.unreachable > 0 && !m.FixUnreachable:
+	case len(m.unreachable) > 0 && !m.FixUnreachable:
 		m.logf(plan.Warning, "*** %d masters cannot be reached. Fixing now would give their slots to others, and "+
 			"their data could be lost.\n"+
-			"*** If that is what you want, use --cluster-fix-with-unreachable-masters.\n", m.unreachable)
+			"*** If that is what you want, use --cluster-fix-with-unreachable-masters.\n", len(m.unreachable))
 		return errReported
+	}
+	for _, n := range m.unreachable {
+		if n.Slots.Len() > 0 { // a replica that had replaced it would have its slots, and its keys
+			m.abandoned = append(m.abandoned, n.ID)
+		}
 	}
 	return nil
 }
@@ -205,7 +210,7 @@ func (m *Manager) closeSlots() error {
 	}
 	repairs := make([][]plan.Step, len(open))
 	for i, slot := range open {
-		if err := plan.CheckTarget(slot, holders[slot]); err != nil {
+		if err := plan.CheckTarget(slot, holders[slot], m.abandoned); err != nil {
 			return failf("[ERR] %s", err)
 		}
 		repairs[i] = plan.FixOpen(slot, holders[slot])

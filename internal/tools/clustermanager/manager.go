@@ -94,13 +94,14 @@ type Manager struct {
 
 	nodes       []*plan.Node // the reachable nodes; the first is the one that the user named
 	conns       map[*plan.Node]Conn
-	topology    topology  // as it was when the nodes were loaded
-	lastMeet    time.Time // when CLUSTER MEET was last sent
-	unreachable int       // number of unreachable masters
-	problems    int       // number of problems found by the cluster check
-	repair      bool      // the cluster check should also repair the problems that it finds
+	topology    topology     // as it was when the nodes were loaded
+	lastMeet    time.Time    // when CLUSTER MEET was last sent
+	unreachable []*plan.Node // the unreachable masters, as the first node lists them
+	problems    int          // number of problems found by the cluster check
+	repair      bool         // the cluster check should also repair the problems that it finds
 
 	confirmed map[sourceKey]bool // the copies that the user has allowed to overwrite those of the slot's owner
+	abandoned []string           // IDs of the unreachable masters whose slots and keys the user has given up
 
 	durable bool                       // the shards are Raft groups, according to the last node that was opened
 	groups  map[*plan.Node][]plan.Node // the nodes of each master's group; see followLeader

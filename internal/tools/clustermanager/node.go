@@ -153,7 +153,7 @@ func (m *Manager) loadFrom(host string, port int) error {
 	if err != nil {
 		return err
 	}
-	m.nodes, m.unreachable = []*plan.Node{first}, 0
+	m.nodes, m.unreachable = []*plan.Node{first}, nil
 	m.topology = make(topology)
 	m.topology.add(first)
 	durable := m.durable // an address in the view may lead to another kind of server by now
@@ -164,7 +164,7 @@ func (m *Manager) loadFrom(host string, port int) error {
 		if n := m.openPeer(listed); n != nil {
 			m.nodes = append(m.nodes, n)
 		} else if !listed.IsReplica() {
-			m.unreachable++
+			m.unreachable = append(m.unreachable, listed)
 		}
 	}
 	m.durable = durable

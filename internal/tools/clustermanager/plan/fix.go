@@ -107,11 +107,12 @@ func (h Holder) imports(slot int) bool {
 
 // CheckTarget fails if a slot is migrating to a node that is no longer a master. In Redis, a replica that replaces the
 // target inherits its keys, but not its importing state, and Redis 8.8 does not even count them. Closing the slot would
-// hide the only copies of those keys.
-func CheckTarget(slot int, masters []Holder) error {
+// hide the only copies of those keys. abandoned has the IDs of the masters whose keys the user has given up.
+func CheckTarget(slot int, masters []Holder, abandoned []string) error {
 	owner := chooseOwner(slot, masters)
 	target, isMigrating := openPeer(owner.Migrating, slot)
-	if !isMigrating || slices.ContainsFunc(masters, func(m Holder) bool { return m.ID == target }) {
+	isMaster := slices.ContainsFunc(masters, func(m Holder) bool { return m.ID == target })
+	if !isMigrating || isMaster || slices.Contains(abandoned, target) {
 		return nil
 	}
 	return fmt.Errorf("slot %d is migrating to %s, which is no longer a reachable master.\n"+
