@@ -36,6 +36,7 @@ type cluster struct {
 	*testing.T
 	nodes      []*oracle.Server
 	ours, real string // paths of redis-cli
+	killed     *oracle.Server
 }
 
 func start(t *testing.T, bin oracle.Binary, count int, args ...string) *cluster {
@@ -53,13 +54,38 @@ func start(t *testing.T, bin oracle.Binary, count int, args ...string) *cluster 
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.nodes = append(c.nodes, oracle.Start(t, bin, oracle.Options{TCP: true, Args: append([]string{
+		c.startNode(bin, oracle.Options{TCP: true, Args: append([]string{
 			"--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(bus),
 			"--cluster-node-timeout", "30000", // keep a busy machine from causing failovers
 			"--requirepass", password, "--masterauth", password,
-		}, args...)}))
+		}, args...)})
 	}
 	return c
+}
+
+// startNode is like oracle.Start, but allows kill.
+func (c *cluster) startNode(bin oracle.Binary, options oracle.Options) {
+	s, err := oracle.Launch(bin, c.TempDir(), options)
+	if err != nil {
+		c.Fatal(err)
+	}
+	c.nodes = append(c.nodes, s)
+	c.Cleanup(func() {
+		if s == c.killed {
+			return
+		}
+		if err := s.Stop(); err != nil {
+			c.Error(err)
+		}
+	})
+}
+
+// kill kills a node. A test can kill only one.
+func (c *cluster) kill(node int) {
+	c.killed = c.nodes[node]
+	if err := c.killed.Abort(); err != nil {
+		c.Fatal(err)
+	}
 }
 
 // call runs a redis-cli and returns its output and exit status.

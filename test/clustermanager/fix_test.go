@@ -208,7 +208,7 @@ func TestFixMovesNothingWithoutAllMasters(t *testing.T) {
 
 func TestFixGivesUpUnreachableTarget(t *testing.T) {
 	c := startWithOpenSlot(t)
-	defer c.lockOut(1)()
+	c.kill(1)
 	c.manage("fix", c.nodes[0].Addr, "--cluster-fix-with-unreachable-masters")
 	if nodes := c.do(0, "CLUSTER", "NODES"); strings.Contains(nodes, "[") {
 		t.Fatalf("the slot is still open:\n%s", nodes)
