@@ -61,3 +61,27 @@ func TestReplicaJoinsDuringImport(t *testing.T) {
 		t.Error("the imported key is gone")
 	}
 }
+
+// The owner of a slot claims it in every ping. No ping is processed between the commands of a transaction or a script.
+func TestBusWaitsForTransaction(t *testing.T) {
+	t.Parallel()
+	ours := oracle.Ours(t)
+	taker, owner := start(t, ours), start(t, ours)
+	join(t, []*node{taker, owner}, nil)
+	owner.run(t, "CONFIG SET cluster-ping-interval 10")
+	taker.run(t, "CONFIG SET busy-reply-threshold 600000") // a node that replies BUSY also answers pings
+	const spin = "local start = os.clock() while os.clock() - start < 1 do end "
+
+	taker.run(t, "MULTI|CLUSTER DELSLOTS 16000")
+	taker.c.Must(t, "EVAL", spin, "0")
+	taker.run(t, "CLUSTER ADDSLOTS 16000")
+	if reply := taker.c.Must(t, "EXEC").Elems[2]; string(reply.Text) != "OK" {
+		t.Errorf("in a transaction, ADDSLOTS replies %v", reply)
+	}
+
+	reply, err := taker.c.Do("EVAL",
+		"redis.call('CLUSTER', 'DELSLOTS', 16001) "+spin+"return redis.call('CLUSTER', 'ADDSLOTS', 16001)", "0")
+	if err != nil || string(reply.Text) != "OK" {
+		t.Errorf("in a script, ADDSLOTS replies %v, %v", reply, err)
+	}
+}

@@ -335,12 +335,15 @@ func (m *Node) WhenDurable(fn func()) { m.file.whenDurable(fn) }
 //
 // Queued bus messages are applied first, because a command may depend on them. For example, during resharding an
 // operator sends CLUSTER SETSLOT to one node after another, and the first node's announcement of its new epoch may be
-// waiting in the queue.
+// waiting in the queue. During a transaction or a script, the messages stay queued, because nothing may come between
+// its commands.
 func (m *Node) Apply(w *keyspace.Worker, event func(*cluster.State)) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.refreshInputs()
-	m.applyArrived(m.state)
+	if ms := m.membership; !ms.engine.InExclusiveExec() && !ms.scripts.IsRunning() {
+		m.applyArrived(m.state)
+	}
 	event(m.state)
 	m.published.Store(nil)
 	m.applyChange(w)
