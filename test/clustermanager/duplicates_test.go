@@ -94,12 +94,13 @@ func TestRefusedFixChangesNothing(t *testing.T) {
 	}
 }
 
-// In Redis, the replica that replaces the target of a migration has its keys, but does not know about the migration.
-func TestFixAfterFailoverOfTarget(t *testing.T) {
-	c := start(t, oracle.Real(t), 4, "--repl-diskless-sync-delay", "0")
+// startWithReplicatedTarget starts a cluster in which a key of slot 0 has moved from node 0 to node 1, whose replica is
+// node 3. The slot is still open.
+func startWithReplicatedTarget(t *testing.T, bin oracle.Binary) *cluster {
+	c := start(t, bin, 4, "--repl-diskless-sync-delay", "0", "--enable-debug-command", "yes")
 	first := c.nodes[0].Addr
 	c.manage("create", first, c.nodes[1].Addr, c.nodes[2].Addr)
-	source, target, successor := c.do(0, "CLUSTER", "MYID"), c.do(1, "CLUSTER", "MYID"), c.do(3, "CLUSTER", "MYID")
+	source, target := c.do(0, "CLUSTER", "MYID"), c.do(1, "CLUSTER", "MYID")
 	c.manage("add-node", c.nodes[3].Addr, first, "--cluster-slave", "--cluster-master-id", target)
 	for i := range c.nodes {
 		c.awaitReply(i, "cluster_state:ok", "CLUSTER", "INFO")
@@ -111,6 +112,13 @@ func TestFixAfterFailoverOfTarget(t *testing.T) {
 	host, port, _ := strings.Cut(c.nodes[1].Addr, ":")
 	c.do(0, "MIGRATE", host, port, "{06S}moved", "0", "60000", "AUTH", password)
 	c.awaitReply(3, "db0:keys=1,", "INFO", "keyspace")
+	return c
+}
+
+// In Redis, the replica that replaces the target of a migration has its keys, but does not know about the migration.
+func TestFixAfterFailoverOfTarget(t *testing.T) {
+	c := startWithReplicatedTarget(t, oracle.Real(t))
+	first, source, successor := c.nodes[0].Addr, c.do(0, "CLUSTER", "MYID"), c.do(3, "CLUSTER", "MYID")
 	c.do(3, "CLUSTER", "FAILOVER", "TAKEOVER")
 	for i := range c.nodes {
 		c.awaitReply(i, "slave "+successor, "CLUSTER", "NODES")
@@ -126,6 +134,27 @@ func TestFixAfterFailoverOfTarget(t *testing.T) {
 	if got := c.do(3, "GET", "{06S}moved"); got != "value" {
 		t.Errorf("the moved key is %q", got)
 	}
+}
+
+// Giving up an unreachable master does not give up its replica, neither before nor during a failover.
+func TestFixKeepsReplicaOfUnreachableMaster(t *testing.T) {
+	c := startWithReplicatedTarget(t, oracle.Ours(t))
+	expectRefusal := func(reason string) {
+		t.Helper()
+		output, status := c.call(c.ours, "yes\nyes\n", "--cluster", "fix", c.nodes[0].Addr,
+			"--cluster-fix-with-unreachable-masters")
+		if status != 1 || !strings.Contains(output, reason) || strings.Contains(output, "Fixing") {
+			t.Fatalf("fix exits with status %d:\n%.2000s", status, output)
+		}
+	}
+	c.do(3, "CONFIG", "SET", "cluster-replica-no-failover", "yes")
+	c.kill(1)
+	expectRefusal("CLUSTER FAILOVER TAKEOVER")
+
+	const allPackets = "-2"
+	c.do(0, "DEBUG", "DROP-CLUSTER-PACKET-FILTER", allPackets)
+	c.do(3, "CLUSTER", "FAILOVER", "TAKEOVER")
+	expectRefusal("still lists it as a replica")
 }
 
 // awaitReply waits until a node's reply to a command contains want.

@@ -184,15 +184,37 @@ func (m *Manager) beginRepair() error {
 	switch {
 	case len(plan.Masters(m.nodes)) == 0:
 		return failf("[ERR] No master can be reached. Impossible to fix.")
-	case len(m.unreachable) > 0 && !m.FixUnreachable:
+	case len(m.unreachable) == 0:
+		return nil
+	case !m.FixUnreachable:
 		m.logf(plan.Warning, "*** %d masters cannot be reached. Fixing now would give their slots to others, and "+
 			"their data could be lost.\n"+
 			"*** If that is what you want, use --cluster-fix-with-unreachable-masters.\n", len(m.unreachable))
 		return errReported
 	}
+	if err := m.checkReplicas(); err != nil {
+		return err
+	}
 	for _, n := range m.unreachable {
 		if n.Slots.Len() > 0 { // a replica that had replaced it would have its slots, and its keys
 			m.abandoned = append(m.abandoned, n.ID)
+		}
+	}
+	return nil
+}
+
+// checkReplicas fails if a node that answers may have the keys of an unreachable master. A repair would hide those keys
+// or make the node delete them, although the user has given up only the nodes that do not answer.
+func (m *Manager) checkReplicas() error {
+	for _, n := range m.replicas {
+		if !n.IsReplica() && n.Slots.Len() > 0 {
+			return failf("[ERR] %s has become a master, but %s still lists it as a replica. "+
+				"Fix again when the failover is complete.", n.Addr(), m.nodes[0].Addr())
+		}
+		if master := plan.ByID(m.unreachable, n.Master); master != nil && master.Slots.Len() > 0 {
+			return failf("[ERR] The unreachable master %s has a replica, %s.\n"+
+				"To keep the master's keys, run CLUSTER FAILOVER TAKEOVER on the replica. To give them up, shut the "+
+				"replica down. Then fix again.", master.Addr(), n.Addr())
 		}
 	}
 	return nil

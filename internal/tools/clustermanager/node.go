@@ -153,9 +153,9 @@ func (m *Manager) loadFrom(host string, port int) error {
 	if err != nil {
 		return err
 	}
-	m.nodes, m.unreachable = []*plan.Node{first}, nil
+	m.nodes, m.unreachable, m.replicas = []*plan.Node{first}, nil, nil
 	m.topology = make(topology)
-	m.topology.add(first)
+	m.recordAnswer(first, first)
 	durable := m.durable // an address in the view may lead to another kind of server by now
 	for _, listed := range view {
 		if listed == first {
@@ -187,11 +187,19 @@ func (m *Manager) openPeer(listed *plan.Node) *plan.Node {
 		m.printError(err)
 		return nil
 	}
-	m.topology.add(n)
+	m.recordAnswer(n, listed)
 	if listed.HasFlag("noaddr") || listed.HasFlag("fail") {
 		return nil
 	}
 	return n
+}
+
+// recordAnswer records what node n says about itself. listed is the same node in the first node's view.
+func (m *Manager) recordAnswer(n, listed *plan.Node) {
+	m.topology.add(n)
+	if n.IsReplica() || listed.IsReplica() {
+		m.replicas = append(m.replicas, n)
+	}
 }
 
 // setSlot sends CLUSTER SETSLOT to n. state is IMPORTING, MIGRATING or NODE, and peer is the node whose ID follows the

@@ -62,6 +62,7 @@ func (m *Manager) reload() error {
 	m.conns = current.conns
 	m.topology = current.topology
 	m.unreachable = current.unreachable
+	m.replicas = current.replicas
 	return nil
 }
 
