@@ -153,7 +153,9 @@ func (m *Manager) loadFrom(host string, port int) error {
 	if err != nil {
 		return err
 	}
-	m.nodes, m.unreachable, m.replicas = []*plan.Node{first}, nil, nil
+	m.nodes = []*plan.Node{first}
+	m.unreachable = nil
+	m.replicas = nil
 	m.topology = make(topology)
 	m.recordAnswer(first, first)
 	durable := m.durable // an address in the view may lead to another kind of server by now
