@@ -136,25 +136,41 @@ func TestFixAfterFailoverOfTarget(t *testing.T) {
 	}
 }
 
-// Giving up an unreachable master does not give up its replica, neither before nor during a failover.
+// Giving up an unreachable master does not give up its replica, whatever state the replica is in.
 func TestFixKeepsReplicaOfUnreachableMaster(t *testing.T) {
 	c := startWithReplicatedTarget(t, oracle.Ours(t))
-	expectRefusal := func(reason string) {
-		t.Helper()
-		output, status := c.call(c.ours, "yes\nyes\n", "--cluster", "fix", c.nodes[0].Addr,
-			"--cluster-fix-with-unreachable-masters")
-		if status != 1 || !strings.Contains(output, reason) || strings.Contains(output, "Fixing") {
-			t.Fatalf("fix exits with status %d:\n%.2000s", status, output)
-		}
-	}
 	c.do(3, "CONFIG", "SET", "cluster-replica-no-failover", "yes")
 	c.kill(1)
-	expectRefusal("CLUSTER FAILOVER TAKEOVER")
+	c.expectFixToKeepReplica(c.nodes[3].Addr + ", replica of")
+
+	letIn := c.lockOut(3)
+	c.expectFixToKeepReplica(c.nodes[3].Addr + ", replica of")
+	letIn()
 
 	const allPackets = "-2"
 	c.do(0, "DEBUG", "DROP-CLUSTER-PACKET-FILTER", allPackets)
 	c.do(3, "CLUSTER", "FAILOVER", "TAKEOVER")
-	expectRefusal("still lists it as a replica")
+	c.expectFixToKeepReplica("still lists it as a replica")
+}
+
+func TestFixKeepsReplicaOfForgottenMaster(t *testing.T) {
+	c := startWithReplicatedTarget(t, oracle.Ours(t))
+	master := c.do(1, "CLUSTER", "MYID")
+	c.do(0, "CLUSTER", "SETSLOT", "0", "STABLE")
+	c.do(3, "CONFIG", "SET", "cluster-replica-no-failover", "yes")
+	c.kill(1)
+	c.do(0, "CLUSTER", "FORGET", master)
+	c.expectFixToKeepReplica(c.nodes[3].Addr + ", replica of " + master)
+}
+
+// expectFixToKeepReplica checks that fix stops for the given reason before it changes anything.
+func (c *cluster) expectFixToKeepReplica(reason string) {
+	c.Helper()
+	output, status := c.call(c.ours, "yes\nyes\n", "--cluster", "fix", c.nodes[0].Addr,
+		"--cluster-fix-with-unreachable-masters")
+	if status != 1 || !strings.Contains(output, reason) || strings.Contains(output, "Fixing") {
+		c.Fatalf("fix exits with status %d:\n%.2000s", status, output)
+	}
 }
 
 // awaitReply waits until a node's reply to a command contains want.

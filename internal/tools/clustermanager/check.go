@@ -184,9 +184,7 @@ func (m *Manager) beginRepair() error {
 	switch {
 	case len(plan.Masters(m.nodes)) == 0:
 		return failf("[ERR] No master can be reached. Impossible to fix.")
-	case len(m.unreachable) == 0:
-		return nil
-	case !m.FixUnreachable:
+	case len(m.unreachable) > 0 && !m.FixUnreachable:
 		m.logf(plan.Warning, "*** %d masters cannot be reached. Fixing now would give their slots to others, and "+
 			"their data could be lost.\n"+
 			"*** If that is what you want, use --cluster-fix-with-unreachable-masters.\n", len(m.unreachable))
@@ -203,21 +201,26 @@ func (m *Manager) beginRepair() error {
 	return nil
 }
 
-// checkReplicas fails if a node that answers may have the keys of an unreachable master. A repair would hide those keys
-// or make the node delete them, although the user has given up only the nodes that do not answer.
+// checkReplicas fails if a running node may have the keys of a master that is gone. A repair would hide those keys or
+// make the node delete them.
 func (m *Manager) checkReplicas() error {
+	var orphans strings.Builder
 	for _, n := range m.replicas {
 		if !n.IsReplica() && n.Slots.Len() > 0 {
 			return failf("[ERR] %s has become a master, but %s still lists it as a replica. "+
 				"Fix again when the failover is complete.", n.Addr(), m.nodes[0].Addr())
 		}
-		if master := plan.ByID(m.unreachable, n.Master); master != nil && master.Slots.Len() > 0 {
-			return failf("[ERR] The unreachable master %s has a replica, %s.\n"+
-				"To keep the master's keys, run CLUSTER FAILOVER TAKEOVER on the replica. To give them up, shut the "+
-				"replica down. Then fix again.", master.Addr(), n.Addr())
+		if n.IsReplica() && plan.ByID(m.nodes, n.Master) == nil {
+			fmt.Fprintf(&orphans, "    %s, replica of %s\n", n.Addr(), n.Master)
 		}
 	}
-	return nil
+	if uncovered := plan.Uncovered(m.nodes); orphans.Len() == 0 || uncovered.Len() == 0 {
+		return nil
+	}
+	return failf("[ERR] These replicas have lost their master, and may have the keys of the uncovered slots:\n%s"+
+		"To keep the keys, run CLUSTER FAILOVER TAKEOVER on one replica of each master. The others then replace their "+
+		"data with its data, so choose the most current one: compare slave_repl_offset and the keys in INFO. "+
+		"To give up the keys, shut the replicas down. Then fix again.", orphans.String())
 }
 
 // closeSlots repairs slots that were left in migrating or importing state.

@@ -97,7 +97,7 @@ type Manager struct {
 	topology    topology     // as it was when the nodes were loaded
 	lastMeet    time.Time    // when CLUSTER MEET was last sent
 	unreachable []*plan.Node // the unreachable masters, as the first node lists them
-	replicas    []*plan.Node // the nodes that answer, and that are replicas in their own view or in the first node's
+	replicas    []*plan.Node // the running nodes that are replicas in their own view or in the first node's
 	problems    int          // number of problems found by the cluster check
 	repair      bool         // the cluster check should also repair the problems that it finds
 

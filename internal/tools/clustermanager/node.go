@@ -86,7 +86,8 @@ func (m *Manager) view(n *plan.Node) (nodes []*plan.Node, myself *plan.Node, err
 	return nodes, myself, nil
 }
 
-// connect connects and authenticates to a server. The returned node has only its address set.
+// connect connects and authenticates to a server. The returned node has only its address set. It is nil only if the
+// server has not accepted the connection.
 func (m *Manager) connect(
 	dial func(string, int) (Conn, error), host string, port int, user, pass string,
 ) (*plan.Node, error) {
@@ -108,6 +109,11 @@ func (m *Manager) openNode(host string, port int) (n *plan.Node, view []*plan.No
 	if err != nil {
 		return nil, nil, err
 	}
+	return m.identify(dialed)
+}
+
+// identify returns the cluster node behind a connection that connect has opened, and the node's view of the cluster.
+func (m *Manager) identify(dialed *plan.Node) (n *plan.Node, view []*plan.Node, err error) {
 	enabled, err := m.isClusterNode(dialed)
 	switch {
 	case errorReply(err) != "":
@@ -126,8 +132,8 @@ func (m *Manager) openNode(host string, port int) (n *plan.Node, view []*plan.No
 	// Keep using the address that was dialed, and save the host that n announces, which other nodes need in order to
 	// reach n.
 	n.AnnouncedHost = n.Host
-	n.Host = host
-	n.Port = port
+	n.Host = dialed.Host
+	n.Port = dialed.Port
 	return n, view, nil
 }
 
@@ -184,9 +190,16 @@ func (m *Manager) openPeer(listed *plan.Node) *plan.Node {
 	if listed.Host == "" || listed.Port == 0 {
 		return nil
 	}
-	n, _, err := m.openNode(listed.Host, listed.Port)
+	dialed, err := m.connect(m.Dial, listed.Host, listed.Port, m.User, m.Pass)
+	var n *plan.Node
+	if err == nil {
+		n, _, err = m.identify(dialed)
+	}
 	if err != nil {
 		m.printError(err)
+		if dialed != nil && listed.IsReplica() { // it is running, but may be loading its data or running a script
+			m.replicas = append(m.replicas, listed)
+		}
 		return nil
 	}
 	m.recordAnswer(n, listed)
