@@ -63,6 +63,9 @@ type Ctx struct {
 	Rewritten      [][][]byte
 	NoPropagate    bool
 	ForcePropagate bool
+	// SeparateLast keeps the last rewritten command out of the transaction that wraps the others, so that a replica
+	// that rejects it still applies them. It has no effect inside a client's transaction or a script.
+	SeparateLast bool
 
 	// These fields let a handler suspend its command, for example to block on a key, and be resumed later; see
 	// suspend.go.
@@ -128,6 +131,7 @@ func (c *Ctx) Reset() {
 	c.Errors = 0
 	c.Rewritten = c.Rewritten[:0]
 	c.NoPropagate, c.ForcePropagate = false, false
+	c.SeparateLast = false
 	c.projected = nil
 	c.Suspension.For, c.Suspension.RetryAt = 0, 0
 }

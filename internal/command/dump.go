@@ -236,5 +236,6 @@ func (c *Ctx) rewriteRestore(expiry int64, o restoreOptions) {
 	c.Rewrite(argv...)
 	if o.noEvict {
 		c.Rewrite(blessCommand(c.Keys[0].Name)...)
+		c.SeparateLast = true
 	}
 }

@@ -81,9 +81,9 @@ func (w *Worker) EndUnit() {
 	}
 }
 
-// SplitUnit propagates the records of the open unit so far and starts a new unit. It is needed for CONFIG SET
-// appendonly inside a transaction. If the AOF is being turned off, it must still receive the transaction's earlier
-// changes. If it is being turned on, it must not receive them, because its base file already contains them.
+// SplitUnit propagates the records of the open unit so far and starts a new unit. For example, CONFIG SET
+// appendonly needs it inside a transaction. If the AOF is being turned off, it must still receive the transaction's
+// earlier changes. If it is being turned on, it must not receive them, because its base file already contains them.
 func (w *Worker) SplitUnit() {
 	if len(w.unit.records) != 0 {
 		w.flushUnit(&w.unit)

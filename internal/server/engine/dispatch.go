@@ -527,6 +527,9 @@ func (l *Loop) Propagate(c *command.Ctx, row *cmdtable.Row, isLast bool) {
 	last := len(records) - 1
 	for i, argv := range records {
 		if isLast && i == last {
+			if c.SeparateLast {
+				l.Worker.SplitUnit()
+			}
 			l.Worker.LogLast(c.DB.Index, argv...)
 		} else {
 			l.Worker.Log(c.DB.Index, argv...)

@@ -191,3 +191,19 @@ func TestMigrateProtectedKeyToOracle(t *testing.T) {
 	source.Want("mget a b", "*[$new null ]")
 	target.Want("mget a b", "*[$old $new ]")
 }
+
+// TestMigrateProtectedKeyToMasterOfOracle checks that a replica without BLESS receives the key.
+func TestMigrateProtectedKeyToMasterOfOracle(t *testing.T) {
+	source, target := servertest.Start(t, 1).Dial(), servertest.Start(t, 1).Dial()
+	replica := servertest.DialOracle(t, oracletest.Start(t))
+	port := servertest.FreePort(t)
+	target.Want(fmt.Sprint("config set repl-diskless-sync-delay 0 bind 127.0.0.1 port ", port), "OK")
+	replica.Want(fmt.Sprint("replicaof 127.0.0.1 ", port), "OK")
+	replica.AwaitField("master_link_status", "up")
+	source.Want("set protected value", "OK")
+	source.Want("bless set protected no-evict", "1")
+	source.Want(fmt.Sprintf("migrate 127.0.0.1 %d protected 0 60000", port), "OK")
+	target.Want("set later value", "OK")
+	replica.Await("the later write has arrived", func() bool { return replica.Line("exists later").Int == 1 })
+	replica.Want("get protected", "value")
+}
