@@ -220,7 +220,8 @@ func (m *Manager) checkReplicas() error {
 	return failf("[ERR] These replicas have lost their master, and may have the keys of the uncovered slots:\n%s"+
 		"To keep the keys, run CLUSTER FAILOVER TAKEOVER on one replica of each master. The others then replace their "+
 		"data with its data, so choose the most current one: compare slave_repl_offset and the keys in INFO. "+
-		"To give up the keys, shut the replicas down. Then fix again.", orphans.String())
+		"To give up the keys, shut the replicas down. If another server has taken the address of a replica, remove "+
+		"that replica with CLUSTER FORGET. Then fix again.", orphans.String())
 }
 
 // closeSlots repairs slots that were left in migrating or importing state.
