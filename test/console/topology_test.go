@@ -121,23 +121,29 @@ func halt(t *testing.T, s *oracle.Server) {
 	t.Cleanup(s.Resume)
 }
 
-// A manual Sentinel failover fails while the replica is frozen and succeeds afterwards. An automatic failover follows
-// when the new master dies.
+// A manual Sentinel failover fails while the replica refuses to take over, and succeeds afterwards. An automatic
+// failover follows when the new master dies.
 func TestSentinelTopology(t *testing.T) {
 	t.Parallel()
 	master := startMaster(t)
 	replica := startReplica(t, master)
-	config := "sentinel monitor main " + master.HostPort() + " 2\n" +
-		"sentinel down-after-milliseconds main 1000\nsentinel failover-timeout main 2000\n"
 	var sentinels []string
+	var clients []*oracle.Client
 	for range 2 {
-		s := sentinel(t, config)
+		s := sentinel(t, "sentinel monitor main "+master.HostPort()+" 2\n")
 		sentinels = append(sentinels, s.Addr)
+		clients = append(clients, s.Client(t))
 		t.Cleanup(func() {
 			if t.Failed() {
 				t.Logf("Sentinel %s:\n%s", s.Addr, s.Log.Tail())
 			}
 		})
+	}
+	// A timeout is short only in the steps that wait for it, so that a busy machine cannot make it expire.
+	setTimeouts := func(downAfter, failover string) {
+		for _, c := range clients {
+			c.Must(t, "SENTINEL", "SET", "main", "down-after-milliseconds", downAfter, "failover-timeout", failover)
+		}
 	}
 	p := visit(t, start(t, "sentinel://"+strings.Join(sentinels, ",")+"/main")+"#/topology")
 	p.sees("2 of 2 Sentinels must agree")
@@ -146,11 +152,14 @@ func TestSentinelTopology(t *testing.T) {
 
 	p.click("Fail over")
 	p.sees("The Sentinels choose the most up-to-date replica")
-	halt(t, replica)
+	// A frozen replica would not do: once the Sentinels notice it, they refuse to begin the failover.
+	replica.Client(t).Must(t, "ACL", "SETUSER", "default", "-psync")
+	setTimeouts("60000", "2000")
 	p.press("dialog .primary")
 	p.sees(master.Addr + " is still the master")
 	p.click("Close")
-	replica.Resume()
+	replica.Client(t).Must(t, "ACL", "SETUSER", "default", "+psync")
+	setTimeouts("60000", "60000")
 	p.sees("Healthy")
 	p.click("Fail over")
 	p.press("dialog .primary")
@@ -162,6 +171,7 @@ func TestSentinelTopology(t *testing.T) {
 	p.sees("Healthy")
 
 	replica.Kill()
+	setTimeouts("1000", "2000")
 	p.sees(replica.Addr + " is not responding.")
 	p.sees(master.Addr + " is online")
 	if role := master.Client(t).Info(t, "role"); role != "master" {
