@@ -20,19 +20,46 @@ func Detached() bool {
 	return true
 }
 
+// A WorkingDir is a working directory to which the process can return. It is kept open, because its path may lead
+// through a directory that the user cannot search, as after "sudo -u redis" below /root.
+type WorkingDir struct {
+	file *os.File // nil if the user cannot read the directory
+	path string   // "" if unknown
+}
+
+// OpenWorkingDir returns the current working directory. The caller must close it.
+func OpenWorkingDir() WorkingDir {
+	file, _ := os.Open(".")
+	path, _ := os.Getwd()
+	return WorkingDir{file, path}
+}
+
+// Close releases the directory.
+func (d WorkingDir) Close() {
+	_ = d.file.Close() // fails only if file is nil
+}
+
+// enter makes d the working directory, if the user has access to it.
+func (d WorkingDir) enter() {
+	if d.file.Chdir() != nil {
+		_ = os.Chdir(d.path) // without access, the process cannot have used a relative path in d either
+	}
+}
+
 // Daemonize re-executes the program in a new session, with its standard streams connected to /dev/null, and returns the
 // new process ID. The caller should then exit with status 0.
 //
-// args is the command line of the new process, and dir is its working directory. stdin holds anything that this process
-// has read from its standard input, and is replayed to the new process.
-func Daemonize(args []string, dir string, stdin []byte) (pid int, err error) {
+// args is the command line of the new process. Both processes continue in dir, so that relative paths in args keep
+// their meaning. stdin holds anything that this process has read from its standard input, and is replayed to the new
+// process.
+func Daemonize(args []string, dir WorkingDir, stdin []byte) (pid int, err error) {
 	exe, err := os.Executable()
 	if err != nil {
 		return 0, err
 	}
+	dir.enter()
 	cmd := exec.Command(exe)
 	cmd.Args = args
-	cmd.Dir = dir
 	cmd.Env = append(os.Environ(), daemonMark+"=1")
 	cmd.SysProcAttr = newSession()
 	if len(stdin) == 0 {

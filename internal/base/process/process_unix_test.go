@@ -73,7 +73,11 @@ func TestTitle(t *testing.T) {
 func daemonChild() {
 	if !Detached() {
 		read, _ := io.ReadAll(os.Stdin)
-		pid, err := Daemonize([]string{"name", "arg"}, os.Getenv("DAEMON_DIR"), read)
+		dir := OpenWorkingDir()
+		if err := os.Chdir("/"); err != nil {
+			os.Exit(1)
+		}
+		pid, err := Daemonize([]string{"name", "arg"}, dir, read)
 		fmt.Println(pid, err)
 		return
 	}
@@ -102,7 +106,8 @@ func TestDaemonize(t *testing.T) {
 	defer ln.Close()
 	for _, stdin := range []string{"", strings.Repeat("config\n", 20000)} {
 		cmd := exec.Command(os.Args[0])
-		cmd.Env = append(os.Environ(), "PROCESS_TEST_CHILD=daemon", "DAEMON_SOCKET="+sock, "DAEMON_DIR="+dir)
+		cmd.Env = append(os.Environ(), "PROCESS_TEST_CHILD=daemon", "DAEMON_SOCKET="+sock)
+		cmd.Dir = dir
 		cmd.Stdin = strings.NewReader(stdin)
 		out, err := cmd.Output()
 		if err != nil {
@@ -122,6 +127,44 @@ func TestDaemonize(t *testing.T) {
 			t.Errorf("the daemon says\n%.200q\nwant\n%.200q", got, want)
 		}
 	}
+}
+
+// After "sudo -u redis", the working directory or its parent is often closed to the user.
+func TestDaemonizeInClosedDirectory(t *testing.T) {
+	for _, closed := range []string{".", ".."} {
+		top := publicDir(t)
+		program, err := os.ReadFile(os.Args[0])
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(top+"/program", program, 0o755); err != nil {
+			t.Fatal(err)
+		}
+		script := `mkdir -p home/work && cd home/work && chmod 0 "$1" && "$0/program"; chmod 700 "$0/home" "$0/home/work"`
+		cmd := exec.Command("sh", "-c", script, top, closed)
+		cmd.Dir = top
+		cmd.Env = append(os.Environ(), "PROCESS_TEST_CHILD=daemon")
+		if os.Getuid() == 0 { // permissions do not restrict root
+			const nobody = 65534
+			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+		}
+		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), " <nil>") {
+			t.Errorf("with %q closed: %v: %s", closed, err, out)
+		}
+	}
+}
+
+// publicDir returns a temporary directory in which every user can write.
+func publicDir(t *testing.T) string {
+	dir, err := os.MkdirTemp("/tmp", "daemon") // TMPDIR may be private
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { os.RemoveAll(dir) })
+	if err := os.Chmod(dir, 0o777); err != nil {
+		t.Fatal(err)
+	}
+	return dir
 }
 
 func TestSystemd(t *testing.T) {

@@ -33,7 +33,7 @@ func Main(args []string) int {
 	log := logfile.New()
 	log.SetRole('C')
 	stdin := &recorder{src: os.Stdin}
-	dir, _ := os.Getwd() // used only to daemonize; on error the daemon starts in the root directory
+	dir := process.OpenWorkingDir() // loading the configuration changes it
 	detached := process.Detached()
 	names := newRenames(config.IsSentinel(args))
 	var declared []acl.Declaration
@@ -76,6 +76,7 @@ func Main(args []string) int {
 		}
 		return 0
 	}
+	dir.Close()
 	log.CatchStderr()
 	n.logStartup(len(args) == 1)
 	return n.run()
