@@ -3,8 +3,11 @@ package command
 import (
 	"slices"
 
+	"vermilion/internal/base/num"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/persist/rdb"
+	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
 )
 
@@ -85,12 +88,45 @@ const maxArgsPerRewrite = 1024
 
 // rewriteAsValue propagates the new value of k instead of the command that has computed it: a DEL, and then add, such
 // as RPUSH, with the elements as its arguments.
+//
+// DEL would remove a key's protection from eviction, and adding BLESS would make a Redis replica reject the whole
+// transaction. A protected key is therefore replaced with RESTORE, which keeps the protection.
 func (c *Ctx) rewriteAsValue(k keyspace.Key, add []byte, elements [][]byte) {
-	c.Rewrite(delWord, k.Name)
+	if c.DB.Blessed(k) {
+		payload, rest := dumpFirstElement(c.DB.Peek(k).Type(), elements)
+		c.Rewrite([]byte("RESTORE"), k.Name, zeroWord, payload, []byte("REPLACE"))
+		elements = rest
+	} else {
+		c.Rewrite(delWord, k.Name)
+	}
 	for chunk := range slices.Chunk(elements, maxArgsPerRewrite) {
 		c.Rewrite(append([][]byte{add, k.Name}, chunk...)...)
 	}
-	if c.DB.Blessed(k) { // unlike the command, DEL clears the flag
-		c.Rewrite([]byte("BLESS"), []byte("SET"), k.Name, []byte("NO-EVICT"))
+}
+
+// dumpFirstElement returns the RESTORE payload of a list, hash or sorted set that has only the first element in args,
+// and the remaining arguments. args are those of RPUSH, HSET or ZADD. The whole value may not fit in one argument.
+func dumpFirstElement(t entry.Type, args [][]byte) (payload []byte, rest [][]byte) {
+	w := rdb.NewWriter(nil, rdb.WriteOptions{})
+	switch t {
+	case entry.List:
+		w.Type(rdb.TypeList)
+		w.Len(1)
+		w.String(args[0])
+		rest = args[1:]
+	case entry.Hash:
+		w.Type(rdb.TypeHash)
+		w.Len(1)
+		w.String(args[0])
+		w.String(args[1])
+		rest = args[2:]
+	default:
+		score, _ := num.ParseFloat(args[0]) // the handler has formatted it
+		w.Type(rdb.TypeZSet2)
+		w.Len(1)
+		w.String(args[1])
+		w.Score(score)
+		rest = args[2:]
 	}
+	return rdb.AppendFooter(w.Take(), 0, rdb.VersionMin), rest
 }
