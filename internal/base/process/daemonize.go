@@ -11,12 +11,15 @@ import (
 const daemonMark = "VERMILION_DAEMONIZED"
 
 // Detached reports whether this process was started by Daemonize. It unsets daemonMark, so that child processes do not
-// inherit the variable. Call it once, before reading the configuration.
+// inherit the variable, and names the daemon after its program. Call it once, before reading the configuration.
 func Detached() bool {
 	if os.Getenv(daemonMark) == "" {
 		return false
 	}
 	_ = os.Unsetenv(daemonMark) // fails only for an invalid name
+	if program, err := os.Executable(); err == nil {
+		setName(program) // a process that was started through selfLink is named "exe"
+	}
 	return true
 }
 
@@ -53,7 +56,7 @@ func (d WorkingDir) enter() {
 // their meaning. stdin holds anything that this process has read from its standard input, and is replayed to the new
 // process.
 func Daemonize(args []string, dir WorkingDir, stdin []byte) (pid int, err error) {
-	exe, err := os.Executable()
+	exe, err := Executable()
 	if err != nil {
 		return 0, err
 	}

@@ -89,6 +89,8 @@ func daemonChild() {
 	dir, _ := os.Getwd()
 	sid, _, _ := syscall.Syscall(syscall.SYS_GETSID, 0, 0, 0)
 	fmt.Fprintf(conn, "%d|%v|%q|%s|%s|%v", os.Getpid(), int(sid) == os.Getpid(), os.Args, dir, read, Detached())
+	name, _ := os.ReadFile("/proc/self/comm") // empty except on Linux
+	fmt.Fprintf(conn, "\x00%s", name)
 	conn.Close()
 }
 
@@ -121,9 +123,10 @@ func TestDaemonize(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		got, _ := io.ReadAll(conn)
+		report, _ := io.ReadAll(conn)
 		conn.Close()
-		if want := pid + `|true|["name" "arg"]|` + dir + "|" + stdin + "|false"; string(got) != want {
+		got, _, _ := strings.Cut(string(report), "\x00")
+		if want := pid + `|true|["name" "arg"]|` + dir + "|" + stdin + "|false"; got != want {
 			t.Errorf("the daemon says\n%.200q\nwant\n%.200q", got, want)
 		}
 	}
@@ -132,25 +135,54 @@ func TestDaemonize(t *testing.T) {
 // After "sudo -u redis", the working directory or its parent is often closed to the user.
 func TestDaemonizeInClosedDirectory(t *testing.T) {
 	for _, closed := range []string{".", ".."} {
-		top := publicDir(t)
-		program, err := os.ReadFile(os.Args[0])
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(top+"/program", program, 0o755); err != nil {
-			t.Fatal(err)
-		}
-		script := `mkdir -p home/work && cd home/work && chmod 0 "$1" && "$0/program"; chmod 700 "$0/home" "$0/home/work"`
-		cmd := exec.Command("sh", "-c", script, top, closed)
-		cmd.Dir = top
-		cmd.Env = append(os.Environ(), "PROCESS_TEST_CHILD=daemon")
-		if os.Getuid() == 0 { // permissions do not restrict root
-			const nobody = 65534
-			cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
-		}
-		if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), " <nil>") {
-			t.Errorf("with %q closed: %v: %s", closed, err, out)
-		}
+		daemonizeUnprivileged(t, publicDir(t), "chmod 0 "+closed+` && "$0/program"`)
+	}
+}
+
+func TestDaemonizeProgramInClosedDirectory(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux can execute a program without its path")
+	}
+	top := publicDir(t)
+	ln, err := net.Listen("unix", top+"/socket")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer ln.Close()
+	if err := os.Chmod(top+"/socket", 0o777); err != nil {
+		t.Fatal(err)
+	}
+	daemonizeUnprivileged(t, top, `cp "$0/program" . && chmod 0 .. && DAEMON_SOCKET="$0/socket" ./program`)
+	conn, err := ln.Accept()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if got, _ := io.ReadAll(conn); !strings.HasSuffix(string(got), "\x00program\n") {
+		t.Errorf("the daemon is not named after its program: %q", got)
+	}
+}
+
+// daemonizeUnprivileged copies the test binary to top/program, and checks that a shell command daemonizes it. The
+// command runs in top/home/work, with top as $0.
+func daemonizeUnprivileged(t *testing.T, top, command string) {
+	program, err := os.ReadFile(os.Args[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := os.WriteFile(top+"/program", program, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	script := "mkdir -p home/work && cd home/work && " + command + `; chmod 700 "$0/home" "$0/home/work"`
+	cmd := exec.Command("sh", "-c", script, top)
+	cmd.Dir = top
+	cmd.Env = append(os.Environ(), "PROCESS_TEST_CHILD=daemon")
+	if os.Getuid() == 0 { // permissions do not restrict root
+		const nobody = 65534
+		cmd.SysProcAttr = &syscall.SysProcAttr{Credential: &syscall.Credential{Uid: nobody, Gid: nobody}}
+	}
+	if out, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(out), " <nil>") {
+		t.Fatalf("%s: %v: %s", command, err, out)
 	}
 }
 

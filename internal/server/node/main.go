@@ -71,7 +71,8 @@ func Main(args []string) int {
 	n.supervisor = process.Supervise(supervisors[cfg.Supervised], log)
 	if cfg.Daemonize && n.supervisor == process.NoSupervisor && !detached {
 		if _, err := process.Daemonize(args, dir, stdin.buf.Bytes()); err != nil {
-			log.Warningf("Can't run in the background: %v", err)
+			// The log is of no use here: Daemonize has left the directory to which logfile is relative.
+			fmt.Fprintf(os.Stderr, "Can't run in the background: %v\n", err)
 			return 1
 		}
 		return 0

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/process"
 	"vermilion/internal/tools/remote"
 )
 
@@ -67,7 +68,7 @@ func (g *group) supervise(ctx context.Context, n *node) error {
 
 // start starts a process for a node. The process is killed when ctx is canceled.
 func (g *group) start(ctx context.Context, n *node) (*exec.Cmd, error) {
-	program, err := os.Executable()
+	program, err := process.Executable()
 	if err != nil {
 		return nil, err
 	}
