@@ -121,12 +121,10 @@ func halt(t *testing.T, s *oracle.Server) {
 	t.Cleanup(s.Resume)
 }
 
-// A manual Sentinel failover fails while the replica refuses to take over, and succeeds afterwards. An automatic
-// failover follows when the new master dies.
-func TestSentinelTopology(t *testing.T) {
-	t.Parallel()
-	master := startMaster(t)
-	replica := startReplica(t, master)
+// visitSentinels starts two Sentinels for master and opens their topology. setTimeouts sets their timeouts, in
+// milliseconds. A timeout should be short only in the steps that wait for it, so that a busy machine cannot make it
+// expire.
+func visitSentinels(t *testing.T, master *oracle.Server) (p *page, setTimeouts func(downAfter, failover string)) {
 	var sentinels []string
 	var clients []*oracle.Client
 	for range 2 {
@@ -139,20 +137,53 @@ func TestSentinelTopology(t *testing.T) {
 			}
 		})
 	}
-	// A timeout is short only in the steps that wait for it, so that a busy machine cannot make it expire.
-	setTimeouts := func(downAfter, failover string) {
+	setTimeouts = func(downAfter, failover string) {
 		for _, c := range clients {
 			c.Must(t, "SENTINEL", "SET", "main", "down-after-milliseconds", downAfter, "failover-timeout", failover)
 		}
 	}
-	p := visit(t, start(t, "sentinel://"+strings.Join(sentinels, ",")+"/main")+"#/topology")
+	p = visit(t, start(t, "sentinel://"+strings.Join(sentinels, ",")+"/main")+"#/topology")
 	p.sees("2 of 2 Sentinels must agree")
 	p.sees("Healthy")
+	return p, setTimeouts
+}
+
+// A manual Sentinel failover times out if the replica freezes before it has caught up.
+func TestSentinelFailoverToFrozenReplica(t *testing.T) {
+	t.Parallel()
+	master := startMaster(t)
+	replica := startReplica(t, master)
+	p, setTimeouts := visitSentinels(t, master)
+
+	// The Sentinels do not choose a frozen replica. A paused one still answers them, and makes the master wait.
+	replica.Client(t).Must(t, "CLIENT", "PAUSE", "600000", "WRITE")
+	c := master.Client(t)
+	c.Must(t, "SET", "unreplicated", "value")
+	p.click("Fail over")
+	p.press("dialog .primary")
+	oracle.Eventually(t, "the master waits for the replica", func() bool {
+		return c.Info(t, "master_failover_state") == "waiting-for-sync"
+	})
+	halt(t, replica)
+	setTimeouts("60000", "2000")
+	p.sees(master.Addr + " is still the master")
+	p.click("Close")
+	replica.Resume()
+	replica.Client(t).Must(t, "CLIENT", "UNPAUSE")
+	p.sees("Healthy")
+}
+
+// A manual Sentinel failover fails while the replica refuses to take over, and succeeds afterwards. An automatic
+// failover follows when the new master dies.
+func TestSentinelTopology(t *testing.T) {
+	t.Parallel()
+	master := startMaster(t)
+	replica := startReplica(t, master)
+	p, setTimeouts := visitSentinels(t, master)
 	p.checkViewports("topology-sentinels")
 
 	p.click("Fail over")
 	p.sees("The Sentinels choose the most up-to-date replica")
-	// A frozen replica would not do: once the Sentinels notice it, they refuse to begin the failover.
 	replica.Client(t).Must(t, "ACL", "SETUSER", "default", "-psync")
 	setTimeouts("60000", "2000")
 	p.press("dialog .primary")
