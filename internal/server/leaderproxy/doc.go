@@ -17,7 +17,8 @@
 // The commands of a client that has timed out must not run after its later ones (see netpoll.Hangup). They may be
 // waiting on either node or in the network, so the follower reports each hangup on the link's control stream, where it
 // overtakes the client's input. The leader sends pings there, and a pong follows the reports of all earlier hangups.
-// Unless a recent ping has been answered, the leader waits for a new one before it runs a client's input.
+// Unless a recent ping has been answered, the leader waits for a new one before it runs a client's input. If
+// that ping stalls, the leader waits for another.
 //
 // The leader closes a silent link, so that the blocked clients of a dead follower are given no elements.
 //

@@ -106,8 +106,10 @@ func (d *downlink) awaitSilence(limit time.Duration) error {
 // stall has been answered.
 func (d *downlink) sendPings(control *yamux.Stream) {
 	roundTrip := maxRoundTrip
+	var waiting []func()
+	var latest time.Duration // the round trip of the latest ping
 	for {
-		waiting := d.takeWaiting()
+		waiting = append(waiting, d.takeWaiting()...)
 		sent := time.Since(d.began)
 		_, _ = control.Write([]byte{ping}) // fails if the link has ended
 		select {
@@ -116,11 +118,19 @@ func (d *downlink) sendPings(control *yamux.Stream) {
 			d.end(waiting)
 			return
 		}
-		roundTrip = min(roundTrip, time.Since(d.began)-sent)
+		previous := latest
+		latest = time.Since(d.began) - sent
+		roundTrip = min(roundTrip, latest)
 		d.confirmed.Store(int64(sent + 2*roundTrip))
+		// A client may have given up while the pong was held up, and that report is still behind it. Comparing with
+		// the previous round trip lets a link that is always slow make progress.
+		if latest-previous >= maxLag {
+			continue
+		}
 		for _, f := range waiting {
 			f()
 		}
+		waiting = nil
 		select {
 		case <-d.pingWanted:
 		case <-time.After(idlePingInterval):
@@ -168,7 +178,7 @@ func (d *downlink) lag() time.Duration {
 	return time.Since(d.began) - time.Duration(d.confirmed.Load())
 }
 
-// afterNextPing calls f when a new ping has been answered, or the link has ended.
+// afterNextPing calls f when a new ping has been answered without a stall, or the link has ended.
 func (d *downlink) afterNextPing(f func()) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
