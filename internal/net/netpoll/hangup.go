@@ -148,6 +148,7 @@ func (c *Conn) MayRun() bool {
 	s, isStream := c.link.(*stream)
 	w := &c.client
 	w.checkedAt = c.updateWait()
+	isCurrent := c.IsCurrent() // before checkClient, because it vouches only for the reports that have arrived by now
 	eventsAreOld := w.checkedAt-time.Duration(c.loop.lastTurn.Load()) >= ShortestTimeout
 	if isStream || eventsAreOld || (w.incomplete && w.waited >= LongStall) { // the FIN follows a large value
 		c.checkClient()
@@ -157,7 +158,7 @@ func (c *Conn) MayRun() bool {
 		c.CloseAfterReply()
 		return false
 	case w.state == clientConnected && isStream && s.relayed != nil:
-		return s.confirmClient()
+		return s.confirmClient(isCurrent)
 	}
 	return true
 }
@@ -187,8 +188,8 @@ func (c *Conn) WhenCurrent(f func()) { c.link.(*stream).relayed.WhenCurrent(f) }
 
 // confirmClient reports whether a relayed client was connected a moment ago. If that is unknown, it pauses the
 // connection until it is known.
-func (s *stream) confirmClient() bool {
-	if s.confirmed || s.relayed.IsCurrent() {
+func (s *stream) confirmClient(isCurrent bool) bool {
+	if s.confirmed || isCurrent {
 		s.confirmed = false
 		return true
 	}
