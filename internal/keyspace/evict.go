@@ -19,8 +19,9 @@ type evictionPool struct {
 	n    int
 	best [poolSize]candidate
 
-	dbs    []*DB // cached result of Space.nonEmptyDBs
-	rounds int   // rounds until dbs is refreshed
+	dbs    []evictableDB // cached result of Space.nonEmptyDBs
+	sums   []int         // the memory of their prefix sums
+	rounds int           // rounds until dbs is refreshed
 
 	sawBlessed bool // a blessed (non-evictable) key was sampled since the last victim was selected
 }
@@ -128,31 +129,6 @@ func (s *Space) selectVictim(w *Worker, policy config.EvictionPolicy) (*DB, []by
 	return nil, nil
 }
 
-func (p *partition) evictionTable(policy config.EvictionPolicy) *table.Table {
-	if policy&config.EvictAllKeys != 0 {
-		return &p.keys
-	}
-	return &p.expires.Table
-}
-
-// nonEmptyDBs returns the databases that have keys eligible under the policy. Checking all databases is slow, so the
-// result is cached for some rounds, unless refresh is set.
-func (s *Space) nonEmptyDBs(w *Worker, policy config.EvictionPolicy, refresh bool) []*DB {
-	const rounds = 64
-	p := &w.pool
-	p.rounds--
-	if p.rounds >= 0 && !refresh {
-		return p.dbs
-	}
-	p.dbs, p.rounds = p.dbs[:0], rounds
-	for _, db := range s.dbs {
-		if db.Len() > 0 && (policy&config.EvictAllKeys != 0 || db.Volatile(w) > 0) {
-			p.dbs = append(p.dbs, db)
-		}
-	}
-	return p.dbs
-}
-
 // sample adds random keys of each database to the worker's eviction pool.
 func (s *Space) sample(w *Worker, policy config.EvictionPolicy) {
 	for _, refresh := range []bool{false, true} {
@@ -168,26 +144,20 @@ func (s *Space) sample(w *Worker, policy config.EvictionPolicy) {
 
 // sample adds up to maxmemory-samples random keys of the database to the worker's eviction pool, and reports whether it
 // found any. It takes the keys from several partitions if necessary.
-func (db *DB) sample(w *Worker, policy config.EvictionPolicy) (found bool) {
-	start, left := w.Rng.IntN(len(db.partitions)), db.s.cfg.MaxmemorySamples
-	for n := 0; n < len(db.partitions) && left > 0; n++ {
-		i := (start + n) & (len(db.partitions) - 1)
-		if db.s.isHiddenSlot(i) {
-			continue
-		}
-		w.LockStripe(i & (len(db.s.stripes) - 1))
-		a, t := db.s.stripe(i).a, db.partitions[i].evictionTable(policy)
-		w.refs = appendSample(w.refs[:0], a, t, left, w.Rng)
+func (db evictableDB) sample(w *Worker, policy config.EvictionPolicy) (found bool) {
+	kind, left := evictionTable(policy), db.s.cfg.MaxmemorySamples
+	db.visitFromRandomKey(w, kind, func(p *partition, a *arena.Arena) bool {
+		w.refs = appendSample(w.refs[:0], a, p.table(kind), left, w.Rng)
 		for _, r := range w.refs {
-			if e := entry.At(a, r); db.partitions[i].isBlessed(e.Key()) {
+			if e := entry.At(a, r); p.isBlessed(e.Key()) {
 				w.pool.sawBlessed = true
 			} else {
-				w.addCandidate(db, r, e, policy)
+				w.addCandidate(db.DB, r, e, policy)
 			}
 		}
 		left -= len(w.refs)
-		w.Unlock()
-	}
+		return left > 0
+	})
 	return left < db.s.cfg.MaxmemorySamples
 }
 
@@ -274,7 +244,7 @@ func (s *Space) randomKey(w *Worker, policy config.EvictionPolicy) (*DB, []byte)
 		for n, first := 0, w.Rng.Int(); n < len(dbs); n++ {
 			db := dbs[(first+n)%len(dbs)]
 			if name := db.randomKey(w, policy); name != nil {
-				return db, name
+				return db.DB, name
 			}
 		}
 	}
@@ -282,27 +252,17 @@ func (s *Space) randomKey(w *Worker, policy config.EvictionPolicy) (*DB, []byte)
 }
 
 // randomKey returns the name of a random evictable key of the database, or nil.
-func (db *DB) randomKey(w *Worker, policy config.EvictionPolicy) []byte {
-	start := w.Rng.IntN(len(db.partitions))
-	for n := range db.partitions {
-		i := (start + n) & (len(db.partitions) - 1)
-		if db.s.isHiddenSlot(i) {
-			continue
+func (db evictableDB) randomKey(w *Worker, policy config.EvictionPolicy) (name []byte) {
+	kind := evictionTable(policy)
+	db.visitFromRandomKey(w, kind, func(p *partition, a *arena.Arena) bool {
+		key := entry.At(a, p.table(kind).Random(a, w.Rng)).Key()
+		if p.isBlessed(key) {
+			w.pool.sawBlessed = true
+			return true
 		}
-		p := &db.partitions[i]
-		w.LockStripe(i & (len(db.s.stripes) - 1))
-		a := db.s.stripe(i).a
-		r := p.evictionTable(policy).Random(a, w.Rng)
-		if r != 0 {
-			w.name = append(w.name[:0], entry.At(a, r).Key()...)
-			if p.isBlessed(w.name) {
-				w.pool.sawBlessed, r = true, 0
-			}
-		}
-		w.Unlock()
-		if r != 0 {
-			return w.name
-		}
-	}
-	return nil
+		w.name = append(w.name[:0], key...)
+		name = w.name
+		return false
+	})
+	return name
 }

@@ -237,3 +237,45 @@ func TestVictimBecomesIneligible(t *testing.T) {
 		}
 	}
 }
+
+// A key's chance of being evicted must not depend on its slot. The node has a third of the slots, and half of its keys
+// share a hash tag.
+func TestEvictionInCluster(t *testing.T) {
+	const keys, victims, slots = 40_000, 4000, ClusterSlots / 3
+	for _, policy := range []config.EvictionPolicy{
+		config.AllKeysLRU, config.AllKeysRandom, config.VolatileTTL, config.VolatileRandom,
+	} {
+		t.Run(policy.String(), func(t *testing.T) {
+			w, db := newClusterDB(t)
+			s := db.s
+			s.cfg.MaxmemoryPolicy = policy
+			s.ConfigChanged()
+			w.Rng = rand.New(rand.NewPCG(1, 2))
+			for i := 0; db.Len() < keys; i++ {
+				name := strconv.Itoa(i)
+				if db.Len() < keys/2 {
+					name += "{b}"
+				}
+				withLockedKey(w, db, name, func(k Key) {
+					if s.SlotOf(k) < slots {
+						db.SetInteger(w, k, 1, w.Now+1_000_000+w.Rng.Int64N(1_000_000))
+						w.SetIdle(db.Peek(k), w.Rng.Int64N(1_000_000))
+					}
+				})
+			}
+			tagged, inFirstTenth := 0, 0
+			s.Hooks.Notify = func(_ *Worker, _ config.NotifyFlags, _ string, _ int, key []byte) {
+				if strings.HasSuffix(string(key), "{b}") {
+					tagged++
+				} else if s.SlotOf(s.Key(key)) < slots/10 {
+					inFirstTenth++
+				}
+			}
+			s.Evict(w, func() int64 { return victims - w.Stats.Evicted })
+			if tagged < victims*4/10 || tagged > victims*6/10 || inFirstTenth > victims/10 {
+				t.Errorf("of %d victims, %d have the tag and %d are in the first tenth of the slots",
+					victims, tagged, inFirstTenth)
+			}
+		})
+	}
+}
