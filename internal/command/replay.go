@@ -1,9 +1,9 @@
 package command
 
 import (
+	"bytes"
 	"slices"
 
-	"vermilion/internal/base/num"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/rdb"
@@ -93,9 +93,7 @@ const maxArgsPerRewrite = 1024
 // transaction. A protected key is therefore replaced with RESTORE, which keeps the protection.
 func (c *Ctx) rewriteAsValue(k keyspace.Key, add []byte, elements [][]byte) {
 	if c.DB.Blessed(k) {
-		payload, rest := dumpFirstElement(c.DB.Peek(k).Type(), elements)
-		c.Rewrite([]byte("RESTORE"), k.Name, zeroWord, payload, []byte("REPLACE"))
-		elements = rest
+		elements = c.rewriteAsFirstElement(k, add, elements)
 	} else {
 		c.Rewrite(delWord, k.Name)
 	}
@@ -104,29 +102,51 @@ func (c *Ctx) rewriteAsValue(k keyspace.Key, add []byte, elements [][]byte) {
 	}
 }
 
-// dumpFirstElement returns the RESTORE payload of a list, hash or sorted set that has only the first element in args,
-// and the remaining arguments. args are those of RPUSH, HSET or ZADD. The whole value may not fit in one argument.
-func dumpFirstElement(t entry.Type, args [][]byte) (payload []byte, rest [][]byte) {
-	w := rdb.NewWriter(nil, rdb.WriteOptions{})
+// rewriteAsFirstElement is like rewriteAsValue for the first element of a protected list, hash or sorted set, and
+// returns the arguments of the other elements. RESTORE creates only a placeholder, because a payload with real elements
+// could exceed proto-max-bulk-len.
+func (c *Ctx) rewriteAsFirstElement(k keyspace.Key, add []byte, elements [][]byte) (rest [][]byte) {
+	t := c.DB.Peek(k).Type()
+	first, placeholder := elements[:1], zeroWord
+	remove := [][]byte{[]byte("LPOP"), k.Name}
 	switch t {
-	case entry.List:
-		w.Type(rdb.TypeList)
-		w.Len(1)
-		w.String(args[0])
-		rest = args[1:]
 	case entry.Hash:
-		w.Type(rdb.TypeHash)
-		w.Len(1)
-		w.String(args[0])
-		w.String(args[1])
-		rest = args[2:]
-	default:
-		score, _ := num.ParseFloat(args[0]) // the handler has formatted it
-		w.Type(rdb.TypeZSet2)
-		w.Len(1)
-		w.String(args[1])
-		w.Score(score)
-		rest = args[2:]
+		first, placeholder = elements[:2], nameOtherThan(elements[0])
+		remove = [][]byte{[]byte("HDEL"), k.Name, placeholder}
+	case entry.ZSet:
+		first, placeholder = elements[:2], nameOtherThan(elements[1])
+		remove = [][]byte{[]byte("ZREM"), k.Name, placeholder}
 	}
-	return rdb.AppendFooter(w.Take(), 0, rdb.VersionMin), rest
+	c.Rewrite([]byte("RESTORE"), k.Name, zeroWord, singletonPayload(t, placeholder), []byte("REPLACE"))
+	c.Rewrite(append([][]byte{add, k.Name}, first...)...)
+	c.Rewrite(remove...)
+	return elements[len(first):]
+}
+
+func nameOtherThan(name []byte) []byte {
+	if bytes.Equal(name, zeroWord) {
+		return oneWord
+	}
+	return zeroWord
+}
+
+// singletonPayload returns the RESTORE payload of a list, hash or sorted set with one element.
+func singletonPayload(t entry.Type, element []byte) []byte {
+	w := rdb.NewWriter(nil, rdb.WriteOptions{})
+	begin := func(t rdb.Type) {
+		w.Type(t)
+		w.Len(1)
+		w.String(element)
+	}
+	switch t {
+	case entry.Hash:
+		begin(rdb.TypeHash)
+		w.String(zeroWord)
+	case entry.ZSet:
+		begin(rdb.TypeZSet2)
+		w.Score(0)
+	default:
+		begin(rdb.TypeList)
+	}
+	return rdb.AppendFooter(w.Take(), 0, rdb.VersionMin)
 }

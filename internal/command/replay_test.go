@@ -14,7 +14,7 @@ func TestEffectsArePropagated(t *testing.T) {
 		stream  = "XADD s 1-1 f v; XADD s 2-1 f v; XADD s 3-1 f v; XGROUP CREATE s g 0; "
 		pending = stream + "XREADGROUP GROUP g c COUNT 1 STREAMS s >; "
 	)
-	listOfA := string(rdb.AppendFooter([]byte("\x01\x01\x01a"), 0, rdb.VersionMin))
+	listOfZero := string(rdb.AppendFooter([]byte("\x01\x01\xc0\x00"), 0, rdb.VersionMin))
 	valkey := func(cfg *config.Config) { cfg.Compatibility = config.ValkeyCompatible }
 	inGroup := func(cfg *config.Config) { cfg.RaftGroup = "group" }
 	for _, test := range []struct {
@@ -22,7 +22,8 @@ func TestEffectsArePropagated(t *testing.T) {
 		commands, want string // want is what the last command propagates
 	}{
 		{nil, "SADD s a; SORT s BY w:* ALPHA STORE d", "DEL d; RPUSH d a"},
-		{nil, "SADD s a; SET d v; BLESS SET d NO-EVICT; SORT s BY w:* STORE d", "RESTORE d 0 " + listOfA + " REPLACE"},
+		{nil, "SADD s a; SET d v; BLESS SET d NO-EVICT; SORT s BY w:* STORE d",
+			"RESTORE d 0 " + listOfZero + " REPLACE; RPUSH d a; LPOP d"},
 		{nil, "GEOADD g 1 1 a; GEORADIUSBYMEMBER g a 1 m STOREDIST d", "DEL d; ZADD d 0 a"},
 		{nil, "ZADD g 1 a; GEORADIUSBYMEMBER g a 1 m STORE d", "GEORADIUSBYMEMBER g a 1 m STORE d"},
 		{nil, "ZADD g 1 a 1 b; GEORADIUSBYMEMBER g a 1 m COUNT 1 STORE d", "DEL d; ZADD d 1 a"},

@@ -22,12 +22,12 @@ func TestOverwrittenProtectedKeyReachesOracle(t *testing.T) {
 	master.Want("rpush source a b", "2")
 	master.Want("mset weight:a 2 weight:b 1", "OK")
 	master.Want("geoadd places 1 1 a 1 2 b 1 3 c", "3")
-	master.Want("himport prepare fields a b", "OK")
+	master.Want("himport prepare fields 0 1", "OK")
 	for _, test := range []struct{ write, read, want string }{
 		{"sort source by weight:* store k", "lrange k 0 -1", "*[$b $a ]"},
 		{"sort source by weight:* limit 0 1 store k", "lrange k 0 -1", "*[$b ]"},
-		{"geosearchstore k places fromlonlat 1 0 byradius 999 km count 2 storedist", "zrangebyscore k 111 223", "*[$a $b ]"},
-		{"himport set k fields 1 2", "hgetall k", "*[$a $1 $b $2 ]"},
+		{"geosearchstore k places fromlonlat 1 0 byradius 999 km count 2 storedist", "zrange k 0 -1", "*[$a $b ]"},
+		{"himport set k fields a b", "hgetall k", "*[$0 $a $1 $b ]"}, // the names of the placeholders
 	} {
 		master.Line("del k")
 		master.Want("hset k old value", "1")
