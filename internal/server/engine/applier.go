@@ -24,8 +24,8 @@ type Origin struct {
 
 // The origins of logged commands.
 var (
-	FromAOF    = &Origin{local: "server", remote: "AOF-loading-client"}
-	FromMaster = &Origin{local: "replica", remote: "master"}
+	FromAOF    = &Origin{local: "server", remote: "AOF-loading-client", unhides: isRestore}
+	FromMaster = &Origin{local: "replica", remote: "master", unhides: isRestore}
 	// The Raft log does not depend on rename-command. A paused follower applies it, because it may have to take over.
 	FromRaftLog = &Origin{
 		local: "follower", remote: "leader", ignoresPause: true,
@@ -34,12 +34,15 @@ var (
 	fromSlotMigration = &Origin{unhides: (*Engine).writesKeys}
 )
 
+// isRestore reports whether row is RESTORE. Operators disable it for clients, but some commands are propagated as it.
+func isRestore(_ *Engine, row *cmdtable.Row) bool { return row.Name == "restore" }
+
 // LookupLogged returns the command table entry (row) for the name of a logged command, or nil if it is unknown.
 func (e *Engine) LookupLogged(origin *Origin, name []byte) *cmdtable.Row {
 	if row := e.Commands.Lookup(name); row != nil {
 		return row
 	}
-	if row := e.builtin.Lookup(name); row != nil && origin.unhides != nil && origin.unhides(e, row) {
+	if row := e.builtin.Lookup(name); row != nil && origin.unhides(e, row) {
 		return row
 	}
 	return e.Commands.LookupPropagated(name)
