@@ -11,15 +11,14 @@ import (
 const daemonMark = "VERMILION_DAEMONIZED"
 
 // Detached reports whether this process was started by Daemonize. It unsets daemonMark, so that child processes do not
-// inherit the variable, and names the daemon after its program. Call it once, before reading the configuration.
+// inherit the variable, and gives the daemon the name under which it was invoked. Call it once, before reading the
+// configuration.
 func Detached() bool {
 	if os.Getenv(daemonMark) == "" {
 		return false
 	}
 	_ = os.Unsetenv(daemonMark) // fails only for an invalid name
-	if program, err := os.Executable(); err == nil {
-		setName(program) // a process that was started through selfLink is named "exe"
-	}
+	setName(os.Args[0])         // otherwise the name is that of the file or link that Executable has returned
 	return true
 }
 

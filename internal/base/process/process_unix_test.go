@@ -158,8 +158,8 @@ func TestDaemonizeProgramInClosedDirectory(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer conn.Close()
-	if got, _ := io.ReadAll(conn); !strings.HasSuffix(string(got), "\x00program\n") {
-		t.Errorf("the daemon is not named after its program: %q", got)
+	if got, _ := io.ReadAll(conn); !strings.HasSuffix(string(got), "\x00name\n") {
+		t.Errorf("the daemon is not named after its command line: %q", got)
 	}
 }
 

@@ -70,8 +70,8 @@ func Main(args []string) int {
 	}
 	n.supervisor = process.Supervise(supervisors[cfg.Supervised], log)
 	if cfg.Daemonize && n.supervisor == process.NoSupervisor && !detached {
-		if _, err := process.Daemonize(args, dir, stdin.buf.Bytes()); err != nil {
-			// The log is of no use here: Daemonize has left the directory to which logfile is relative.
+		if err := daemonize(cfg, args, dir, stdin.buf.Bytes()); err != nil {
+			// The log is of no use here: the process may have left the directory to which logfile is relative.
 			fmt.Fprintf(os.Stderr, "Can't run in the background: %v\n", err)
 			return 1
 		}
@@ -81,6 +81,15 @@ func Main(args []string) int {
 	log.CatchStderr()
 	n.logStartup(len(args) == 1)
 	return n.run()
+}
+
+// daemonize calls process.Daemonize, unless the daemon could not reach its data files, which it opens by absolute path.
+func daemonize(cfg *config.Config, args []string, dir process.WorkingDir, stdin []byte) error {
+	if _, err := os.Stat(cfg.Dir()); errors.Is(err, fs.ErrPermission) && !cfg.Sentinel {
+		return fmt.Errorf("%w; set dir to a directory whose whole path this user can search", err)
+	}
+	_, err := process.Daemonize(args, dir, stdin)
+	return err
 }
 
 var supervisors = map[config.Supervised]process.Supervisor{

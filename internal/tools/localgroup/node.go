@@ -86,6 +86,7 @@ func (g *group) start(ctx context.Context, n *node) (*exec.Cmd, error) {
 	}
 	cmd := exec.CommandContext(ctx, program, "--bind", host, "--port", strconv.Itoa(n.port), "--save", "",
 		"--raft-group", g.name, "--raft-nodes", strings.Join(addresses, " "))
+	cmd.Args[0] = os.Args[0] // for the process title
 	cmd.Args = append(cmd.Args, g.args...)
 	cmd.Dir = n.dir
 	cmd.Stdout = logFile
