@@ -34,6 +34,10 @@ const (
 	blessedOvershootDivisor = 4 // the margin is maxmemory/blessedOvershootDivisor
 )
 
+// maxBlessedPartitions is the number of partitions that may yield only blessed keys before a sample ends. They do not
+// use up the sample, because one hash tag with many blessed keys would then hide all other keys.
+const maxBlessedPartitions = 4
+
 type candidate struct {
 	db    int
 	ref   arena.Ref // the entry's block when it was sampled; used only to detect duplicates in the pool
@@ -91,7 +95,7 @@ func (db *DB) evict(w *Worker, k Key, policy config.EvictionPolicy) {
 	w.Lock(db, []Key{k})
 	defer w.Unlock()
 	e, p := db.find(k)
-	if e.IsNil() || !db.evictable(k, e, policy) {
+	if e.IsNil() || !db.evictable(k, e, policy) || db.s.IsHidden(e) {
 		return
 	}
 	lazy := db.s.cfg.LazyfreeLazyEviction
@@ -146,19 +150,26 @@ func (s *Space) sample(w *Worker, policy config.EvictionPolicy) {
 // found any. It takes the keys from several partitions if necessary.
 func (db evictableDB) sample(w *Worker, policy config.EvictionPolicy) (found bool) {
 	kind, left := evictionTable(policy), db.s.cfg.MaxmemorySamples
+	blessedPartitions := 0
 	db.visitFromRandomKey(w, kind, func(p *partition, a *arena.Arena) bool {
+		found = true
 		w.refs = appendSample(w.refs[:0], a, p.table(kind), left, w.Rng)
+		candidates := 0
 		for _, r := range w.refs {
 			if e := entry.At(a, r); p.isBlessed(e.Key()) {
 				w.pool.sawBlessed = true
 			} else {
 				w.addCandidate(db.DB, r, e, policy)
+				candidates++
 			}
 		}
-		left -= len(w.refs)
-		return left > 0
+		if candidates == 0 {
+			blessedPartitions++
+		}
+		left -= candidates
+		return left > 0 && blessedPartitions < maxBlessedPartitions
 	})
-	return left < db.s.cfg.MaxmemorySamples
+	return found
 }
 
 // appendSample appends up to n entries of a table, from consecutive buckets starting at a random one. Because keys are
@@ -253,12 +264,13 @@ func (s *Space) randomKey(w *Worker, policy config.EvictionPolicy) (*DB, []byte)
 
 // randomKey returns the name of a random evictable key of the database, or nil.
 func (db evictableDB) randomKey(w *Worker, policy config.EvictionPolicy) (name []byte) {
-	kind := evictionTable(policy)
+	kind, blessedPartitions := evictionTable(policy), 0
 	db.visitFromRandomKey(w, kind, func(p *partition, a *arena.Arena) bool {
 		key := entry.At(a, p.table(kind).Random(a, w.Rng)).Key()
 		if p.isBlessed(key) {
 			w.pool.sawBlessed = true
-			return true
+			blessedPartitions++
+			return blessedPartitions < maxBlessedPartitions
 		}
 		w.name = append(w.name[:0], key...)
 		name = w.name

@@ -279,3 +279,57 @@ func TestEvictionInCluster(t *testing.T) {
 		})
 	}
 }
+
+// addKeys creates the keys prefix0, prefix1 and so on.
+func addKeys(w *Worker, db *DB, prefix string, n int, blessed bool) {
+	for i := range n {
+		withLockedKey(w, db, prefix+strconv.Itoa(i), func(k Key) {
+			db.SetInteger(w, k, 1, NoExpiry)
+			db.Bless(w, k, blessed)
+		})
+	}
+}
+
+func TestEvictionPassesOverBlessedSlot(t *testing.T) {
+	for _, policy := range []config.EvictionPolicy{config.AllKeysLRU, config.AllKeysRandom} {
+		w, db := newClusterDB(t)
+		db.s.cfg.MaxmemoryPolicy = policy
+		addKeys(w, db, "{a}", 20_000, true)
+		addKeys(w, db, "cache:", 10, false)
+		db.s.Evict(w, func() int64 { return 1 })
+		if w.Stats.Evicted != 10 {
+			t.Errorf("%s has evicted %d of 10 keys", policy, w.Stats.Evicted)
+		}
+	}
+}
+
+// Every command repeats the search while memory is short, so it must not visit all slots.
+func TestSearchAmongBlessedKeysIsBounded(t *testing.T) {
+	for _, policy := range []config.EvictionPolicy{config.AllKeysLRU, config.AllKeysRandom} {
+		w, db := newClusterDB(t)
+		db.s.cfg.MaxmemoryPolicy = policy
+		addKeys(w, db, "", 10_000, true)
+		visits := 0
+		db.s.Hidden = func(int) bool {
+			visits++
+			return false
+		}
+		db.s.Evict(w, func() int64 { return 1 })
+		if visits > 1000 {
+			t.Errorf("%s has visited %d slots", policy, visits)
+		}
+	}
+}
+
+// The pool can outlive a migration, and then name keys that are being imported again.
+func TestCandidateInHiddenSlotIsNotEvicted(t *testing.T) {
+	w, db := newClusterDB(t)
+	db.s.cfg.MaxmemoryPolicy = config.AllKeysLRU
+	addKeys(w, db, "{a}", 10, false)
+	db.s.sample(w, config.AllKeysLRU)
+	db.s.Hidden = func(int) bool { return true }
+	db.s.Evict(w, func() int64 { return 1 })
+	if w.Stats.Evicted != 0 {
+		t.Errorf("%d hidden keys were evicted", w.Stats.Evicted)
+	}
+}
