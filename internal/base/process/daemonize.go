@@ -18,7 +18,7 @@ func Detached() bool {
 		return false
 	}
 	_ = os.Unsetenv(daemonMark) // fails only for an invalid name
-	setName(os.Args[0])         // otherwise the name is that of the file or link that Executable has returned
+	setName(os.Args[0])         // the kernel has named the process after the path from Executable
 	return true
 }
 
