@@ -13,7 +13,7 @@ import (
 // Refuse implements engine.Group. Each error has a prefix that client libraries already handle, and means that the
 // command has not run.
 func (g *Group) Refuse(s *engine.Session, needs engine.DataAccess) string {
-	state := g.state.Load()
+	state := g.Status()
 	mayBeStale := needs == engine.CopiesData || (needs == engine.ReadsData && s.AcceptsStaleReads())
 	switch {
 	case needs == engine.NoData, mayBeStale && state.Readable:
@@ -41,7 +41,7 @@ func (g *Group) Refuse(s *engine.Session, needs engine.DataAccess) string {
 
 // IsChangingRole implements engine.Group.
 func (g *Group) IsChangingRole() bool {
-	state := g.state.Load()
+	state := g.status.Load()
 	return g.leaderLog.current.Load() != nil || (state.Role == raftgroup.Leader && now()-state.since < g.timeout)
 }
 

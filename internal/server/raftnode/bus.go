@@ -45,9 +45,6 @@ func (g *Group) initBus() {
 // ID implements raftbus.Host.
 func (h busHost) ID() uint64 { return h.member.Load().identity.ID }
 
-// Status implements raftbus.Host and raftverify.Host.
-func (g *Group) Status() *raftgroup.Status { return g.status.Load() }
-
 // Receive implements raftbus.Host.
 func (h busHost) Receive(m raftgroup.Message) error {
 	return h.member.Load().receive(func(n *raftgroup.Node) error { return n.Receive(m) })

@@ -15,7 +15,7 @@ const electionWaitTimeouts = 4
 
 // IsElecting implements engine.Group.
 func (g *Group) IsElecting() bool {
-	if g.state.Load().Leader != "" {
+	if g.Status().Leader != "" {
 		return g.IsChangingRole()
 	}
 	return now()-time.Duration(g.leaderKnown.Load()) < electionWaitTimeouts*g.timeout
@@ -23,7 +23,7 @@ func (g *Group) IsElecting() bool {
 
 // Redirect implements engine.Group.
 func (g *Group) Redirect(s *engine.Session, slot int, needs engine.DataAccess) string {
-	state := g.state.Load()
+	state := g.status.Load()
 	if needs < engine.ReadsData || (needs == engine.ReadsData && s.Settings.ReadOnly && state.Readable) {
 		return ""
 	}

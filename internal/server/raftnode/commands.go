@@ -55,7 +55,7 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 // first, so that the node can still find the group if it loses its disk.
 func (g *Group) withCurrentNodes(rewrite engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
-		if status := g.status.Load(); len(status.Addresses) != 0 && !status.Moving {
+		if status := g.Status(); len(status.Addresses) != 0 && !status.Moving {
 			g.cfg.RaftNodes = status.Addresses
 		}
 		rewrite(s, c)
@@ -77,7 +77,7 @@ func (g *Group) replyLater(s *engine.Session, c *command.Ctx, operation func() e
 
 // ErrorReply returns the reply for an operation that has failed.
 func (g *Group) ErrorReply(err error) string {
-	if leader := clientAddress(g.state.Load().Leader); errors.Is(err, raftgroup.ErrNotLeader) && leader != "" {
+	if leader := clientAddress(g.Status().Leader); errors.Is(err, raftgroup.ErrNotLeader) && leader != "" {
 		err = fmt.Errorf("%w; send the command to %s", err, leader)
 	}
 	return "ERR " + err.Error()
@@ -98,7 +98,7 @@ func (g *Group) operationTimeout() time.Duration { return max(5*g.timeout, 5*tim
 
 // awaitStatus waits for the outcome of a request.
 func (g *Group) awaitStatus(done func(s *raftgroup.Status) bool) error {
-	if g.await(g.operationTimeout(), func() bool { return done(g.status.Load()) && !g.leaderLog.isHandingOver() }) {
+	if g.await(g.operationTimeout(), func() bool { return done(g.Status()) && !g.leaderLog.isHandingOver() }) {
 		return nil
 	}
 	return errors.New("the change has not completed in time, but still may; see RAFT STATUS")
@@ -108,7 +108,7 @@ func (g *Group) awaitStatus(done func(s *raftgroup.Status) bool) error {
 // node's address, so that the bus port need not be repeated.
 func (g *Group) addressArg(c *command.Ctx, i int) (address string, ok bool) {
 	a, err := config.ParseRaftAddress(string(c.Args[i]))
-	for _, known := range g.status.Load().Addresses {
+	for _, known := range g.Status().Addresses {
 		if (err == nil && clientAddress(known) == a.Client()) || clientAddress(known) == string(c.Args[i]) {
 			return known, true
 		}
@@ -184,14 +184,14 @@ func (g *Group) sentinelFailover(s *engine.Session, c *command.Ctx) {
 // that node leads.
 func (g *Group) transfer(s *engine.Session, c *command.Ctx, address string) {
 	g.replyLater(s, c, func() error {
-		term := g.state.Load().Term
+		term := g.Status().Term
 		if err := g.request(func(n *raftgroup.Node) error { return n.Transfer(address) }); err != nil {
 			return err
 		}
 		if err := g.awaitStatus(func(s *raftgroup.Status) bool { return s.Term > term && s.Leader != "" }); err != nil {
 			return err
 		}
-		if s := g.status.Load(); s.Role == raftgroup.Leader || (address != "" && s.Leader != address) {
+		if s := g.Status(); s.Role == raftgroup.Leader || (address != "" && s.Leader != address) {
 			return fmt.Errorf("the transfer has failed, and %s is the leader", clientAddress(s.Leader))
 		}
 		return nil
@@ -209,7 +209,7 @@ func (g *Group) raftRecover(s *engine.Session, c *command.Ctx) {
 	}
 	confirmed := len(c.Args) == 3 && string(c.Args[2]) == g.cfg.RaftGroup
 	g.replyLater(s, c, func() error {
-		if s := g.state.Load(); s.Defect != "" && s.Leader != "" {
+		if s := g.Status(); s.Defect != "" && s.Leader != "" {
 			return g.forceRepair(confirmed)
 		}
 		if err := g.request((*raftgroup.Node).CheckRecover); err != nil {
@@ -230,7 +230,7 @@ func (g *Group) awaitServing() error {
 }
 
 func (g *Group) describeRecovery() string {
-	s := g.status.Load()
+	s := g.Status()
 	written := "an unknown time"
 	if s.Clock != 0 {
 		written = time.UnixMilli(s.Clock).UTC().Format(time.RFC3339)

@@ -13,7 +13,7 @@ func (g *Group) watchPeers() {
 	defer tick.Stop()
 	for {
 		g.lastInTouch.Store(int64(g.inTouchAt()))
-		s := g.status.Load()
+		s := g.Status()
 		g.timings.keepPeers(s.Addresses)
 		if s.Capacity != 0 { // as the leader, this node must not accept what another one cannot store
 			g.stripeLimit.Store(g.space.LimitStripes(s.Capacity))
@@ -32,7 +32,7 @@ func (g *Group) inTouchAt() time.Duration {
 	if t := now(); g.HasLease() {
 		return t
 	}
-	return max(time.Duration(g.lastInTouch.Load()), g.status.Load().CurrentAt)
+	return max(time.Duration(g.lastInTouch.Load()), g.Status().CurrentAt)
 }
 
 // HasStaleUsers implements engine.Group. A restart does not renew the trust, because a revoked user could cause one.
@@ -43,7 +43,7 @@ func (g *Group) HasStaleUsers() bool {
 
 // IsCatchingUp implements engine.Group.
 func (g *Group) IsCatchingUp() bool {
-	return g.engine.Conditions.Any(engine.NotLeader) && (!g.state.Load().Readable || g.isOutOfTouch(0))
+	return g.engine.Conditions.Any(engine.NotLeader) && (!g.Status().Readable || g.isOutOfTouch(0))
 }
 
 func (g *Group) isOutOfTouch(maxAge time.Duration) bool {
@@ -59,7 +59,7 @@ const preferenceTimeouts = 60
 func (g *Group) yieldToPreferred() {
 	healthyChecks := map[string]int{} // in a row, by address
 	for !g.cfg.RaftPreferLeader && g.sleep(g.timeout) {
-		s, previous := g.status.Load(), healthyChecks
+		s, previous := g.Status(), healthyChecks
 		healthyChecks = map[string]int{}
 		for _, m := range s.Members {
 			if s.Role != raftgroup.Leader || !m.Traits.PrefersToLead || !m.Healthy {

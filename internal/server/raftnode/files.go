@@ -82,7 +82,7 @@ type applyResult struct {
 
 // submit has the leader execute a request, and gives this node time to apply the result.
 func (g *Group) submit(r groupstate.Request) (changes []string, err error) {
-	state := g.state.Load()
+	state := g.Status()
 	if state.Role == raftgroup.Leader {
 		return g.execute(r)
 	}

@@ -12,7 +12,6 @@ import (
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/layout"
 	"vermilion/internal/observe/infotext"
 	"vermilion/internal/raftgroup"
 	"vermilion/internal/server/changelog"
@@ -116,10 +115,9 @@ type Group struct {
 
 	snapshotTurn chan struct{} // receives when the node has reached the head of the snapshot queue
 
-	member   atomic.Pointer[member]           // nil before Open
-	state    atomic.Pointer[timedState]       // the latest state of the member
-	status   atomic.Pointer[raftgroup.Status] // its status, at most one tick old
-	announce chan struct{}                    // signals announceChanges
+	member   atomic.Pointer[member]          // nil before Open
+	status   atomic.Pointer[publishedStatus] // never nil
+	announce chan struct{}                   // signals announceChanges
 
 	leaderKnown atomic.Int64 // when the node last changed from a state with a leader, on the clock of now
 
@@ -128,14 +126,6 @@ type Group struct {
 
 	dirLock   atomic.Pointer[os.File] // see raftdir.Dir.Lock; nil before Open
 	diskError atomic.Pointer[error]   // why the log cannot be written; nil if it can
-}
-
-// timedState is a state of the node, and the time at which it began.
-type timedState struct {
-	raftgroup.State
-	since time.Duration
-	// layout is the group at that time. A new leader or address is a new state, so the owner of the slots is current.
-	layout *layout.Layout
 }
 
 // New creates the subsystem and registers its commands. It must be called only if raft-group is set.
@@ -156,8 +146,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	g.proxy = leaderproxy.New(e, busHost{g})
 	g.leaderLog.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease
 	g.leaderLog.wake = make(chan struct{}, 1)
-	g.state.Store(&timedState{State: raftgroup.State{Role: raftgroup.Joining}, layout: &layout.Layout{Down: true}})
-	g.status.Store(&raftgroup.Status{State: g.state.Load().State})
+	g.status.Store(initialStatus())
 
 	e.Hooks.Group = g
 	e.Changes.SetResumable(true)
@@ -288,7 +277,7 @@ func (g *Group) supervise(m *member) {
 		if g.ctx.Err() != nil {
 			return
 		}
-		g.setState(&raftgroup.Status{State: raftgroup.State{Role: raftgroup.Joining}})
+		g.setState(stoppedStatus(*g.Status()))
 		var err error
 		if damage, ok := errors.AsType[raftdir.DamageError](cause); ok {
 			err = g.quarantine(damage)
@@ -326,13 +315,9 @@ func (g *Group) Stop() {
 	}
 }
 
-// setState records a new state of the member, and publishes the layout with it. It does not block.
-func (g *Group) setState(s *raftgroup.Status) {
-	topology := topologyOf(g.dir.Group, s)
-	if g.state.Load().Leader != "" {
-		g.leaderKnown.Store(int64(now()))
-	}
-	g.state.Store(&timedState{s.State, now(), topology.Layout()})
+// setState publishes a status with a new state, and passes the change on. It does not block.
+func (g *Group) setState(s raftgroup.Status) {
+	g.publishState(s)
 	g.updateConditions()
 	signal(g.announce)
 }
@@ -349,7 +334,7 @@ func signal(c chan<- struct{}) {
 func (g *Group) updateConditions() {
 	g.leaderLog.mu.Lock() // orders concurrent calls
 	defer g.leaderLog.mu.Unlock()
-	s := g.state.Load()
+	s := g.Status()
 	g.engine.Conditions.Set(engine.DataUnconfirmed, !s.Readable && g.engine.Conditions.Any(engine.NotLeader))
 	g.setLeaderLink(s.Readable && s.Leader != "")
 	g.proxy.SetLeader(g.proxyTarget(s))
@@ -378,7 +363,7 @@ func (g *Group) announceChanges() {
 			g.Discovery.Changed()
 		case <-g.announce:
 			g.Discovery.Changed()
-			if s := g.state.Load(); s.Leader != leader || s.Role == raftgroup.Removed {
+			if s := g.Status(); s.Leader != leader || s.Role == raftgroup.Removed {
 				leader = s.Leader
 				g.logLeader(s.State)
 				g.engine.RetryPostponed() // see IsElecting
@@ -407,7 +392,7 @@ func (g *Group) logLeader(s raftgroup.State) {
 // becomeFollower makes the server a replica of the leader, which may be unknown. The gate must be held exclusively.
 func (g *Group) becomeFollower() {
 	var leader config.Master
-	if s := g.state.Load(); s.Role != raftgroup.Leader {
+	if s := g.Status(); s.Role != raftgroup.Leader {
 		if a, err := config.ParseRaftAddress(s.Leader); err == nil {
 			leader = config.Master{Host: a.Host, Port: a.Port}
 		}

@@ -97,7 +97,7 @@ func (h *health) checkLinks() {
 // links returns the links to check. Nodes that are not reachable at all are reported as missing.
 func (h *health) links() (links []linkTarget) {
 	g := h.group
-	s := g.status.Load()
+	s := g.Status()
 	for _, m := range s.Members {
 		if m.Reachable && m.ID != 0 && m.ID != s.ID && s.Role != raftgroup.Removed {
 			links = append(links, linkTarget{m.Address, m.ID, m.Leader && g.cfg.RaftProxyPort != 0})

@@ -149,7 +149,7 @@ func (m *member) tickAndPropose() {
 		case <-timer.C:
 			m.do(func(n *raftgroup.Node) {
 				n.Tick()
-				g.status.Store(new(n.Status()))
+				g.publishProgress(n.Status())
 			})
 			g.replicas.WakeWaiters()
 			timer.Reset(interval)
@@ -213,7 +213,7 @@ func (m *member) save(updates []wal.Update) bool {
 // recordFormat stores a new log format with the node's identity, so that older servers refuse the directory.
 func (m *member) recordFormat() error {
 	next := m.identity
-	next.Format = m.group.state.Load().Format
+	next.Format = m.group.Status().Format
 	if next.Format <= m.identity.Format {
 		return nil
 	}
@@ -279,9 +279,7 @@ func (m *member) DatasetSize() int64 { return m.group.space.LiveMemory() }
 
 // Changed implements raftgroup.Host.
 func (m *member) Changed(raftgroup.State) {
-	status := new(m.node.Status())
-	m.group.status.Store(status)
-	m.group.setState(status)
+	m.group.setState(m.node.Status())
 	signal(m.changed)
 }
 

@@ -19,7 +19,7 @@ func (g *Group) ListenForClients() error {
 }
 
 // proxyTarget returns the node that serves the clients of the proxy port.
-func (g *Group) proxyTarget(s *timedState) leaderproxy.Leader {
+func (g *Group) proxyTarget(s *raftgroup.Status) leaderproxy.Leader {
 	switch {
 	case !g.engine.Conditions.Any(engine.NotLeader):
 		return leaderproxy.Leader{Local: true}
@@ -39,7 +39,7 @@ func (h busHost) DialRelay(address string) (leaderproxy.BusConn, error) {
 
 // leaderAt returns the target for an address. It has the ID of the leader if that is still there.
 func (g *Group) leaderAt(address string) raftbus.Target {
-	s := g.status.Load()
+	s := g.Status()
 	for _, m := range s.Members {
 		if m.Leader && s.Leader == address {
 			return raftbus.Target{Address: address, ID: m.ID}

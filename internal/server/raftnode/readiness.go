@@ -13,7 +13,7 @@ var errBroken = errors.New("the dataset of this node is broken")
 // CheckLeader returns nil if the node serves as the leader, and otherwise the reason why it does not. Any goroutine may
 // call it, and it does not block.
 func (g *Group) CheckLeader() error {
-	switch s := g.state.Load(); {
+	switch s := g.Status(); {
 	case g.engine.Lifecycle.Exiting.Load():
 		return errors.New("this node is shutting down")
 	case s.Role == raftgroup.Removed:
@@ -39,7 +39,7 @@ func (g *Group) CheckLeader() error {
 // health. Clients thus keep a way in for whatever still works, such as reads during a pause of the writes, and a
 // rolling update can repair a fault that all nodes share.
 func (g *Group) CheckReady() error {
-	s := g.status.Load()
+	s := g.Status()
 	switch {
 	case s.Role == raftgroup.Leader && s.Impediment.Severity != raftgroup.Fit && s.HasHealthyFollower:
 		return errors.New("this node " + s.Impediment.Reason)

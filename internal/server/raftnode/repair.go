@@ -89,7 +89,7 @@ func (g *Group) keepMemory(ctx context.Context, name string) error {
 // ApplyCrashed implements engine.Group. It leaves a marker file, so that the command counts as failed after a restart.
 // The node would otherwise crash on it again and again, instead of being repaired.
 func (g *Group) ApplyCrashed() {
-	if s := g.state.Load(); s.Role == raftgroup.Joining || g.leaderLog.current.Load() != nil || g.engine.Loading() {
+	if s := g.Status(); s.Role == raftgroup.Joining || g.leaderLog.current.Load() != nil || g.engine.Loading() {
 		return
 	}
 	if err := g.dir.MarkCrash(g.changes.Offsets().Stream); err != nil {
@@ -102,7 +102,7 @@ func (g *Group) forceRepair(confirmed bool) error {
 	if err := g.request((*raftgroup.Node).CheckForceRepair); err != nil {
 		return fmt.Errorf("not recovering: %w", err)
 	}
-	if s := g.status.Load(); !confirmed {
+	if s := g.Status(); !confirmed {
 		return fmt.Errorf("no reachable node has an intact dataset. On this one, %s. Recovery rebuilds the data from "+
 			"this node's snapshot and its log up to entry %d, and gives it to the other nodes. Each command that "+
 			"fails is skipped and logged: its effect is lost for good although it was acknowledged, even within a "+

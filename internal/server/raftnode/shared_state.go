@@ -18,7 +18,8 @@ func (g *Group) History() string { return g.history }
 
 // IsBehind implements groupstate.Node.
 func (g *Group) IsBehind() bool {
-	return g.engine.Conditions.Any(engine.NotLeader) && !(g.state.Load().Readable && g.status.Load().CaughtUp)
+	s := g.Status()
+	return g.engine.Conditions.Any(engine.NotLeader) && !(s.Readable && s.CaughtUp)
 }
 
 // RefuseChange implements groupstate.Node.
@@ -28,7 +29,7 @@ func (h stateHost) RefuseChange(s *engine.Session) string {
 		return text
 	}
 	return "READONLY Users, scripts and most settings belong to the whole Raft group. Send this command to the " +
-		"leader, " + clientAddress(h.state.Load().Leader) + "."
+		"leader, " + clientAddress(h.Status().Leader) + "."
 }
 
 // MayChangeState implements engine.Group.

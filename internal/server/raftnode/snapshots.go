@@ -37,7 +37,7 @@ func (g *Group) takeSnapshot() error {
 			return fmt.Errorf("taking a snapshot: %w", err)
 		}
 	}
-	m.do(func(n *raftgroup.Node) { g.status.Store(new(n.Status())) }) // the next tick is too late for RAFT STATUS
+	m.do(func(n *raftgroup.Node) { g.publishProgress(n.Status()) }) // the next tick is too late for RAFT STATUS
 	return nil
 }
 
@@ -63,13 +63,13 @@ func (g *Group) beginSnapshot() (offset int64, write snapshotWriter, err error) 
 	}
 	w.ReadClock()
 	g.leaderLog.endBatch()
-	if g.state.Load().Defect != "" { // RAFT RECOVER has skipped commands, which replicas may have applied
+	if g.Status().Defect != "" { // RAFT RECOVER has skipped commands, which replicas may have applied
 		g.verifier.Ledger.BeginEpoch()
 	}
 	// Compression would take most of the snapshot's CPU time.
 	options := rdb.WriteOptions{Version: rdb.Version, KeepEntriesRead: true}
 	b := p.BeginRDB(w, options, g.Shared.SnapshotField())
-	b.IsUrgent = func() bool { return g.status.Load().SnapshotIsUrgent }
+	b.IsUrgent = func() bool { return g.Status().SnapshotIsUrgent }
 	write = func(ctx context.Context) (raftgroup.SnapshotFile, error) { return g.writeSnapshot(ctx, b) }
 	return g.changes.Stream.State().Offset, write, nil
 }
@@ -227,7 +227,7 @@ func (g *Group) receiveSnapshot(c *raftbus.Conn) error {
 	if err := c.Request(&announced); err != nil {
 		return err
 	}
-	if announced.needsEvidence(g.status.Load()) {
+	if announced.needsEvidence(g.Status()) {
 		if err := g.keepDisputedFiles(announced.Epoch); err != nil {
 			return err
 		}

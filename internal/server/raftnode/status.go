@@ -15,7 +15,7 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-// The functions in this file read Group.status instead of locking the node, which may be waiting for its disk.
+// The functions in this file read Group.Status instead of locking the node, which may be waiting for its disk.
 
 // problem returns what keeps the group from working as it should, or "".
 func (g *Group) problem() string {
@@ -29,7 +29,7 @@ func (g *Group) problem() string {
 
 // groupProblem returns the problem that the node has found, and the reason for a failed handshake that may explain it.
 func (g *Group) groupProblem() string {
-	s := g.status.Load()
+	s := g.Status()
 	if s.Problem == "" {
 		return ""
 	}
@@ -83,7 +83,7 @@ func lagOf(s *raftgroup.Status, m *raftgroup.MemberStatus) int64 {
 
 // raftStatus implements RAFT STATUS.
 func (g *Group) raftStatus(_ *engine.Session, c *command.Ctx) {
-	s := g.status.Load()
+	s := g.Status()
 	if s.Role == raftgroup.Leader {
 		// Clients compare the followers with this commit index, so it must cover every acknowledged write.
 		g.withNode(func(n *raftgroup.Node) { s = new(n.Status()) })
@@ -128,7 +128,7 @@ func (g *Group) raftStatus(_ *engine.Session, c *command.Ctx) {
 
 // Info writes the Raft section of INFO.
 func (g *Group) Info(i *infotext.Writer) {
-	s := g.status.Load()
+	s := g.Status()
 	var voters, reachable, learners, maxLag, logBytes int64
 	for _, m := range s.Members {
 		voters += infotext.Flag(m.Voter)
@@ -173,7 +173,7 @@ func (g *Group) Info(i *infotext.Writer) {
 }
 
 // Topology returns the group as SENTINEL and CLUSTER describe it.
-func (g *Group) Topology() discovery.Topology { return topologyOf(g.dir.Group, g.status.Load()) }
+func (g *Group) Topology() discovery.Topology { return topologyOf(g.dir.Group, g.Status()) }
 
 func topologyOf(name string, s *raftgroup.Status) discovery.Topology {
 	t := discovery.Topology{Name: name, Term: s.Term, Self: -1, Leader: -1}
@@ -206,7 +206,7 @@ func topologyOf(name string, s *raftgroup.Status) discovery.Topology {
 // CountFollowers implements master.Master.CountFollowers.
 func (g *Group) CountFollowers(offset int64) int64 {
 	var voters, stored int64
-	for _, m := range g.status.Load().Members {
+	for _, m := range g.Status().Members {
 		voters += infotext.Flag(m.Voter)
 		stored += infotext.Flag(m.ID != 0 && !m.Leader && m.Offset >= offset)
 	}

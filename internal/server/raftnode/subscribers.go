@@ -56,7 +56,7 @@ func (g *Group) hasStoppedFollowing() bool {
 	if !g.engine.Conditions.Any(engine.NotLeader) || g.IsChangingRole() {
 		return false
 	}
-	s := g.state.Load()
+	s := g.Status()
 	return s.Defect != "" || s.Role == raftgroup.Removed || g.isOutOfTouch(silenceTimeouts*g.timeout)
 }
 

@@ -90,7 +90,7 @@ func (g *Group) mustKillScript(running time.Duration) bool {
 	if running < g.timeout/10 || !g.hasTask.Load() {
 		return false
 	}
-	s := g.status.Load()
+	s := g.Status()
 	mayBeNeeded := s.Leader == "" || s.Role == raftgroup.Leader
 	return mayBeNeeded || s.Lag > maxScriptTimeouts*g.timeout
 }
@@ -116,7 +116,7 @@ const (
 // pauseApplying waits for applyInterval, but not for longer than a tick, or when the node may be about to lead.
 func (m *member) pauseApplying() {
 	g := m.group
-	if g.state.Load().Role != raftgroup.Follower {
+	if g.Status().Role != raftgroup.Follower {
 		return
 	}
 	select {
@@ -189,7 +189,7 @@ func (m *member) follow(planned bool, done func(offset int64, err error)) {
 	}
 	done(offset, nil)
 	g.await(time.Hour, func() bool { return t.ended.Load() || m.ctx.Err() != nil })
-	g.await(g.timeout, func() bool { return g.state.Load().Leader != "" })
+	g.await(g.timeout, func() bool { return g.Status().Leader != "" })
 	g.endTenure()
 }
 

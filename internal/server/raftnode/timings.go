@@ -113,7 +113,7 @@ func (g *Group) Timings() (all []Timing) {
 		counts, sum := h.Snapshot()
 		all = append(all, Timing{name, peer, counts, sum})
 	}
-	t, s := &g.timings, g.status.Load()
+	t, s := &g.timings, g.Status()
 	add("raft_commit_usec", "", &t.commit.Histogram)
 	add("raft_fsync_usec", "", &t.fsync.Histogram)
 	add("raft_apply_usec", "", &t.apply.Histogram)
