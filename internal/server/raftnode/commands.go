@@ -77,18 +77,24 @@ func (g *Group) replyLater(s *engine.Session, c *command.Ctx, operation func() e
 
 // ErrorReply returns the reply for an operation that has failed.
 func (g *Group) ErrorReply(err error) string {
-	if leader := clientAddress(g.Status().Leader); errors.Is(err, raftgroup.ErrNotLeader) && leader != "" {
-		err = fmt.Errorf("%w; send the command to %s", err, leader)
+	switch s := g.Status(); {
+	case !errors.Is(err, raftgroup.ErrNotLeader) || s.Leader == "":
+		return "ERR " + err.Error()
+	case s.Role == raftgroup.Leader:
+		return fmt.Sprintf("ERR %v; it has been elected, but does not serve at the moment. See RAFT STATUS", err)
+	default:
+		return fmt.Sprintf("ERR %v; send the command to %s", err, clientAddress(s.Leader))
 	}
-	return "ERR " + err.Error()
 }
 
-// request passes an operator's request to the node. While another change is in progress, it waits for a while.
+// request passes an operator's request to the node. It waits for a while if another change is in progress, or if the
+// node has just been elected and has yet to commit its first entry.
 func (g *Group) request(f func(n *raftgroup.Node) error) (err error) {
 	g.await(g.operationTimeout(), func() bool {
 		err = errors.New("this node is starting")
 		g.withNode(func(n *raftgroup.Node) { err = f(n) })
-		return !errors.Is(err, raftgroup.ErrChanging)
+		isTakingOver := errors.Is(err, raftgroup.ErrNotLeader) && g.Status().Role == raftgroup.Leader
+		return !isTakingOver && !errors.Is(err, raftgroup.ErrChanging)
 	})
 	return err
 }
