@@ -53,7 +53,8 @@ func (s *Space) Evict(w *Worker, excessBytes func() int64) bool {
 	for {
 		// Read this first, because the excess is out of date if the background goroutine then empties the queues.
 		queued := s.LazyFreePending() > 0
-		if excessBytes() <= 0 {
+		excess := excessBytes()
+		if excess <= 0 {
 			return true
 		}
 		if queued {
@@ -71,7 +72,8 @@ func (s *Space) Evict(w *Worker, excessBytes func() int64) bool {
 		}
 		db, name := s.selectVictim(w, policy)
 		if db == nil {
-			return w.pool.sawBlessed && excessBytes() <= int64(s.cfg.Maxmemory/blessedOvershootDivisor)
+			// excessBytes is not asked again: it returns 0 if the search has used up the caller's time.
+			return w.pool.sawBlessed && excess <= int64(s.cfg.Maxmemory/blessedOvershootDivisor)
 		}
 		db.evict(w, s.Key(name), policy)
 	}

@@ -333,3 +333,21 @@ func TestCandidateInHiddenSlotIsNotEvicted(t *testing.T) {
 		t.Errorf("%d hidden keys were evicted", w.Stats.Evicted)
 	}
 }
+
+// A caller reports no excess once its time is up, which a search among blessed keys can bring about.
+func TestFruitlessSearchDoesNotExtendMargin(t *testing.T) {
+	for _, policy := range []config.EvictionPolicy{config.AllKeysLRU, config.AllKeysRandom} {
+		w, db := newClusterDB(t)
+		db.s.cfg.MaxmemoryPolicy, db.s.cfg.Maxmemory = policy, 1000
+		addKeys(w, db, "", 100, true)
+		fits := db.s.Evict(w, func() int64 {
+			if w.pool.sawBlessed {
+				return 0
+			}
+			return 251
+		})
+		if fits {
+			t.Errorf("%s has accepted more than a quarter above maxmemory", policy)
+		}
+	}
+}
