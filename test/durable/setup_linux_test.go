@@ -2,6 +2,7 @@ package durable
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -289,5 +290,38 @@ func damage(t *testing.T, pattern, text string) {
 	}
 	if !found {
 		t.Fatalf("%q is not in %s", text, pattern)
+	}
+}
+
+// A node that starts from an old copy of its files finds that out only when it hears from the leader. It takes a new ID
+// while its connections are open, and must rejoin without a restart.
+func TestDamageFoundWhileConnected(t *testing.T) {
+	t.Parallel()
+	g := grouptest.Start(t, grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout, Password: "secret"})
+	leader := g.AwaitHealthy(t)
+	n := g.Others(leader)[0]
+	id := status(t, n).ID
+	files, oldCopy := filepath.Join(n.Dir, "raft"), filepath.Join(n.Dir, "old")
+	n.Kill(t)
+	if err := os.CopyFS(oldCopy, os.DirFS(files)); err != nil {
+		t.Fatal(err)
+	}
+	n.Start(t)
+	c := leader.Client(t)
+	c.Must(t, "SET", "newer", "than the copy")
+	c.Must(t, "WAIT", "2", "0") // the leader must know that the node has stored it
+	digest := g.AwaitSameDigest(t)
+
+	n.Kill(t)
+	if err := errors.Join(os.RemoveAll(files), os.Rename(oldCopy, files)); err != nil {
+		t.Fatal(err)
+	}
+	n.Start(t)
+	awaitLog(t, n, "damaged")
+	if got := g.AwaitSameDigest(t); got != digest {
+		t.Errorf("the digest is %s, want %s", got, digest)
+	}
+	if status(t, n).ID == id {
+		t.Error("the node has kept its ID")
 	}
 }

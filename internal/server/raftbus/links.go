@@ -24,6 +24,7 @@ type link struct {
 	wantsCertificates bool // this node had tls-replication
 	certified         bool // both ends have shown a certificate
 
+	selfID       uint64 // the ID by which the peer knows this node
 	peer         nodeauth.Peer
 	ignoreCancel func() bool // keeps the connection open beyond the context of newLink
 }
@@ -31,7 +32,7 @@ type link struct {
 // newLink returns the link for a new connection, and sets the deadline for its login. The connection is closed when
 // ctx is canceled.
 func (b *Bus) newLink(ctx context.Context, tcp net.Conn, ip netip.Addr) *link {
-	l := &link{tcp: tcp, ip: ip, dialedAt: time.Now(), wantsCertificates: b.Encrypted()}
+	l := &link{tcp: tcp, ip: ip, selfID: b.host.ID(), dialedAt: time.Now(), wantsCertificates: b.Encrypted()}
 	l.ignoreCancel = context.AfterFunc(ctx, crash.Guarded(func() { tcp.Close() }))
 	_ = tcp.SetDeadline(l.dialedAt.Add(b.timeout)) // the next read reports a closed connection
 	return l
@@ -118,6 +119,8 @@ func (b *Bus) whyObsolete(l *link) string {
 	switch {
 	case !b.accepts(l.peer.Password) && !b.trusts(l.peer):
 		return "that node is not a member, and has not proved the current password or token"
+	case l.selfID != b.host.ID(): // the peer would take all messages for the new ID to be misdirected
+		return "this node has a new ID"
 	case l.wantsCertificates != b.Encrypted():
 		return "tls-replication has changed"
 	// A proxy or a virtual IP address may lead elsewhere by now, without any change of a name.
