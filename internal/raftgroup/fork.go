@@ -21,8 +21,7 @@ func (n *Node) isForked(envelope Message) bool {
 	if index == 0 {
 		return false
 	}
-	isKnown := n.membership.indexOf(envelope.From) >= 0 || n.peerByID(envelope.From) != nil
-	if isKnown && envelope.History == n.membership.History {
+	if n.knows(envelope.From) && envelope.History == n.membership.History {
 		n.fail(forkError(index))
 	}
 	return true

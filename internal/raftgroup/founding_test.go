@@ -1,6 +1,7 @@
 package raftgroup
 
 import (
+	"maps"
 	"strings"
 	"testing"
 
@@ -105,6 +106,33 @@ func TestNodeNoticesThatItsLogIsIncomplete(t *testing.T) {
 	follower.start()
 	c.Run(electionTimeout)
 	if damage == nil {
+		t.Fatalf("the node has not noticed\n%s", c.describe())
+	}
+}
+
+// The membership in an old copy of a node's files need not contain the current leader.
+func TestNodeNoticesLostEntriesUnderNewerLeader(t *testing.T) {
+	c := foundedCluster(t, 1)
+	follower := c.followers()[0]
+	follower.stop(false)
+	oldDisk, oldSnapshots := copyDisk(t, follower.disk), maps.Clone(follower.snapshots)
+	follower.start()
+	c.grow("d")
+	if err := c.leader().node.Transfer("d"); err != nil {
+		t.Fatal(err)
+	}
+	c.Run(electionTimeout)
+	c.settle()
+	if c.leader() != c.at("d") {
+		t.Fatalf("the new node does not lead\n%s", c.describe())
+	}
+
+	var damage error
+	c.damaged = func(_ *machine, err error) { damage = err }
+	follower.stop(false)
+	follower.disk, follower.snapshots = oldDisk, oldSnapshots
+	follower.start()
+	if !c.runUntil(5, func() bool { return damage != nil }) {
 		t.Fatalf("the node has not noticed\n%s", c.describe())
 	}
 }

@@ -240,7 +240,7 @@ func (n *Node) step(envelope Message) error {
 // checkLostEntries handles a heartbeat that commits entries that this node does not have. A leader commits only what a
 // follower has acknowledged.
 func (n *Node) checkLostEntries(heartbeat Message) {
-	fromGroup := heartbeat.History != "" && (n.membership.History == "" || n.membership.indexOf(heartbeat.From) >= 0)
+	fromGroup := heartbeat.History != "" && (n.membership.History == "" || n.knows(heartbeat.From))
 	if fromGroup {
 		n.fail(fmt.Errorf("the log ends at entry %d, but this node has acknowledged entry %d",
 			n.disk.lastIndex, heartbeat.Raft.GetCommit()))

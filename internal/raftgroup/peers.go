@@ -202,6 +202,10 @@ func (n *Node) peerByID(id uint64) *peer {
 	return nil
 }
 
+// knows reports whether a node is a member or has recently sent a Hello. The membership alone is not enough, because
+// the leader may have joined after the end of this node's log.
+func (n *Node) knows(id uint64) bool { return n.membership.indexOf(id) >= 0 || n.peerByID(id) != nil }
+
 // shortestElectionTimeout returns the shortest election timeout among this node and the voters. The timeouts differ
 // while the operator changes them one node at a time.
 func (n *Node) shortestElectionTimeout() time.Duration {
