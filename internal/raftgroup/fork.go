@@ -1,6 +1,7 @@
 package raftgroup
 
 import (
+	"errors"
 	"fmt"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -9,6 +10,10 @@ import (
 // Raft assumes that every leader has all committed entries, so the library acknowledges any message that begins below
 // its commit index without comparing it. If a disk has lost entries, a leader can be elected without them. A node that
 // still has them would then seem to store new entries that it has never accepted.
+
+// ErrForked is wrapped by the error for Host.Damaged if the node has committed entries that the leader lacks. Its files
+// may then hold the only copy of acknowledged writes.
+var ErrForked = errors.New("the log has forked")
 
 // isForked reports whether a message from the current leader contradicts the entries that have committed here. If the
 // sender is known to belong to the group, the node gives up its log.
@@ -57,5 +62,5 @@ func (n *Node) contradicts(index, term uint64) bool {
 }
 
 func forkError(index uint64) error {
-	return fmt.Errorf("the log has forked: entry %d has committed here, but the leader has a different one", index)
+	return fmt.Errorf("%w: entry %d has committed here, but the leader has a different one", ErrForked, index)
 }

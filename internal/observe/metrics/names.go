@@ -94,6 +94,7 @@ raft_unapplied_changes
 raft_log_format
 raft_commit_index
 raft_dataset_broken
+raft_forked_logs
 raft_applied_index
 raft_snapshot_index
 raft_max_follower_lag

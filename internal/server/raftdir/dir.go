@@ -289,6 +289,7 @@ func (d Dir) CheckPresent() error {
 
 const (
 	damagedPrefix = "damaged-"
+	forkedPrefix  = damagedPrefix + "fork-"
 	directoryTime = "20060102T150405.000" // the layout of the time in the name of a subdirectory
 )
 
@@ -303,10 +304,17 @@ func (d Dir) namesWithPrefix(prefix string) (names []string) {
 	return names
 }
 
+// ForkedLogs returns the names of the subdirectories whose logs have committed entries that the group has lost.
+func (d Dir) ForkedLogs() []string { return d.namesWithPrefix(forkedPrefix) }
+
 // Quarantine moves the node's files into a new subdirectory, whose path it returns, so that the next Open creates a new
-// node. raft-dir itself stays, because it may be a mount point.
-func (d Dir) Quarantine() (string, error) {
-	target := d.Join(damagedPrefix + time.Now().UTC().Format(directoryTime))
+// node. raft-dir itself stays, because it may be a mount point. If hasForked is set, ForkedLogs lists the subdirectory.
+func (d Dir) Quarantine(hasForked bool) (string, error) {
+	prefix := damagedPrefix
+	if hasForked {
+		prefix = forkedPrefix
+	}
+	target := d.Join(prefix + time.Now().UTC().Format(directoryTime))
 	if err := d.FS.Mkdir(target, 0o700); err != nil {
 		return "", err
 	}

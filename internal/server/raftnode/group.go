@@ -123,6 +123,7 @@ type Group struct {
 
 	rescuePassword atomic.Pointer[string] // see watchRescueFile
 	unapplied      atomic.Int64           // the number of differences between the node's files and the group
+	forkedLogs     atomic.Int64           // the number of directories that raftdir.Dir.ForkedLogs lists
 
 	dirLock   atomic.Pointer[os.File] // see raftdir.Dir.Lock; nil before Open
 	diskError atomic.Pointer[error]   // why the log cannot be written; nil if it can
@@ -218,15 +219,16 @@ func (g *Group) openMember() (*member, error) {
 	if err != nil {
 		return nil, err
 	}
+	g.findForkedLogs()
 	if log.HadTornRecord() {
 		g.log.Warningf("The last record of the Raft log is incomplete, as after a crash, and has been discarded")
 	}
 	return newMember(g, self, log), nil
 }
 
-func (g *Group) quarantine(damage error) error {
+func (g *Group) quarantine(damage raftdir.DamageError) error {
 	g.log.Warningf("The files of this Raft node are damaged: %v", damage)
-	path, err := g.dir.Quarantine()
+	path, err := g.dir.Quarantine(errors.Is(damage.Cause, raftgroup.ErrForked))
 	if err == nil {
 		g.log.Warningf("They have been moved to %s. The node will rejoin the group as a new member, and receive the "+
 			"data from the leader.", path)
@@ -263,6 +265,7 @@ func (g *Group) Start(hasData bool) error {
 	g.spawn(g.releaseSubscribers)
 	g.spawn(g.checkpointUsers)
 	g.spawn(g.watchFiles)
+	g.spawn(g.watchForkedLogs)
 	g.spawn(g.watchRescueFile)
 	g.spawn(func() { g.supervise(m) })
 	return nil

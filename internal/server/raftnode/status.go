@@ -23,7 +23,7 @@ func (g *Group) problem() string {
 	if err := g.diskError.Load(); err != nil {
 		problems = []string{fmt.Sprintf("this node cannot write its log: %v", *err)}
 	}
-	problems = append(problems, g.verifier.Ledger.Problem(), g.Shard.Problem())
+	problems = append(problems, g.verifier.Ledger.Problem(), g.Shard.Problem(), g.forkProblem())
 	return strings.Join(slices.DeleteFunc(problems, func(p string) bool { return p == "" }), "; ")
 }
 
@@ -162,6 +162,7 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Num("raft_dataset_broken", infotext.Flag(s.Defect != ""))
 	i.Num("raft_dataset_defects", s.Defects)
 	i.Num("raft_dataset_repairs", s.Repairs)
+	i.Num("raft_forked_logs", g.forkedLogs.Load())
 	i.Num("raft_unapplied_changes", g.unapplied.Load())
 	i.Num("raft_log_format", int64(s.Format))
 	i.Num("raft_log_bytes", logBytes)

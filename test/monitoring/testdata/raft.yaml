@@ -112,6 +112,21 @@ tests:
               summary: The dataset of the Raft node a of orders is or was broken.
               runbook_url: docs/operations/alerts.md#vermilionraftdatasetbroken
 
+  - name: a forked log, until it is moved away
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_raft_forked_logs{job="orders",instance="a"}', values: 0 1 0}
+    alert_rule_test:
+      - {alertname: VermilionRaftLogForked, eval_time: 0m, exp_alerts: []}
+      - alertname: VermilionRaftLogForked
+        eval_time: 1m
+        exp_alerts:
+          - exp_labels: {job: orders, instance: a, severity: critical}
+            exp_annotations:
+              summary: The Raft node a of orders keeps writes that its group has lost.
+              runbook_url: docs/operations/alerts.md#vermilionraftlogforked
+      - {alertname: VermilionRaftLogForked, eval_time: 2m, exp_alerts: []}
+
   - name: a new mismatch
     interval: 1m
     input_series:

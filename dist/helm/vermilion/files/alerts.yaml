@@ -283,6 +283,13 @@ groups:
           summary: "The dataset of the Raft node {{ $labels.instance }} of {{ $labels.job }} is or was broken."
           runbook_url: docs/operations/alerts.md#vermilionraftdatasetbroken
 
+      - alert: VermilionRaftLogForked
+        expr: vermilion_raft_forked_logs{job!=""} > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "The Raft node {{ $labels.instance }} of {{ $labels.job }} keeps writes that its group has lost."
+          runbook_url: docs/operations/alerts.md#vermilionraftlogforked
+
       - alert: VermilionRaftNodeDiverged
         expr: increase(vermilion_raft_verify_mismatches_total{job!=""}[1h]) > 0
         labels: {severity: warning}
