@@ -3,7 +3,7 @@ package raftnode
 import "fmt"
 
 // A node whose log has forked keeps its files, and rejoins with the leader's data. The group then works again, but may
-// lack acknowledged writes. Only an operator can merge the two, so the node reports the files for as long as they exist.
+// lack acknowledged writes. Only an operator can merge the two, so the node reports the files while they exist.
 
 // findForkedLogs counts the forked logs in raft-dir.
 func (g *Group) findForkedLogs() { g.forkedLogs.Store(int64(len(g.dir.ForkedLogs()))) }
