@@ -166,6 +166,7 @@ func (n *Node) storeFounder(s snapshot) {
 		addresses = append(slices.Clone(addresses), n.peers.self.address)
 	}
 	s.Index, s.Term = n.disk.lastIndex+1, n.term()+1
+	s.Timeline = timeline{}
 	format := n.membership.Format // a recovery keeps it, because the other nodes may be older
 	if format == 0 {
 		format = n.commonFormat(n.founders)

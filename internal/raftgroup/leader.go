@@ -67,7 +67,8 @@ type proposal struct {
 
 // followerOffset translates a follower's progress from log indexes to replication offsets, by sampling.
 type followerOffset struct {
-	stored int64 // the follower has stored the stream up to this offset
+	match  uint64 // at the last tick, the follower had stored the log up to this index
+	stored int64  // it has stored the stream up to this offset
 	// The commit index and its offset at an earlier tick. The follower has not been seen to reach them yet.
 	goalIndex  uint64
 	goalOffset int64
@@ -292,6 +293,7 @@ func (n *Node) sampleFollowers() {
 			f = &followerOffset{goalIndex: n.decided}
 			t.followers[id] = f
 		}
+		f.match = p.Match
 		f.caughtUp = p.Match >= f.goalIndex
 		if !f.caughtUp {
 			return

@@ -67,9 +67,11 @@ type Node struct {
 
 	role   raft.StateType
 	leader uint64 // ID of the current leader, or 0
-	// decided is the index up to which entries are both committed and stored here. membership is the one at that index.
+	// decided is the index up to which entries are both committed and stored here. The membership and the timeline are
+	// those at that index.
 	decided    uint64
 	membership Membership
+	timeline   timeline
 	// noVoteBefore is the time before which the node takes no part in elections, because a leader may hold a lease.
 	noVoteBefore time.Duration
 	ledUntil     time.Duration // when its last tenure ended
@@ -120,7 +122,8 @@ func (n *Node) startRaft() error {
 		return err
 	}
 	n.snapshots.stored, n.snapshots.latest = snap, snap.Index
-	n.decided, n.membership = snap.Index, snap.Membership
+	n.decided = snap.Index
+	n.membership, n.timeline = snap.Membership, snap.Timeline
 	n.raft, err = raft.NewRawNode(&raft.Config{
 		ID: n.cfg.ID, Storage: raftStorage{n.log, n}, Applied: snap.Index, Logger: raftLogger{n.host},
 		// Most heartbeats are sent by renewLease. Those of the library matter until the leader has committed an entry.
@@ -216,8 +219,8 @@ func (n *Node) step(envelope Message) error {
 			n.checkLostEntries(envelope)
 			return nil
 		}
-		if m.GetType() != pb.MsgHeartbeat && n.isForked(envelope) {
-			return nil
+		if forked, err := n.isForked(envelope); forked || err != nil {
+			return err
 		}
 		n.noVoteBefore = n.host.Now() + n.cfg.ElectionTimeout
 	case pb.MsgAppResp:
@@ -227,6 +230,9 @@ func (n *Node) step(envelope Message) error {
 	case pb.MsgVote, pb.MsgPreVote:
 		if !isTransferVote(m) && n.host.Now() < n.noVoteBefore {
 			return nil
+		}
+		if forked, err := n.isForked(envelope); forked || err != nil {
+			return err
 		}
 	case pb.MsgTimeoutNow:
 		if n.leaving {
@@ -249,7 +255,7 @@ func (n *Node) checkLostEntries(heartbeat Message) {
 
 // isTransferVote reports whether a vote was requested on the orders of the previous leader, which has given up its
 // lease.
-func isTransferVote(m *pb.Message) bool { return len(m.GetContext()) != 0 }
+func isTransferVote(m *pb.Message) bool { return m.GetType() == pb.MsgVote && len(m.GetContext()) != 0 }
 
 // isForeign reports whether a peer with the given history belongs to a group that was founded separately.
 func (n *Node) isForeign(history string) bool {
@@ -362,6 +368,7 @@ func (n *Node) setRole(role raft.StateType, leader uint64) {
 func (n *Node) decide(entries []*pb.Entry) {
 	for _, e := range entries {
 		n.decided = e.GetIndex()
+		n.timeline.add(e)
 		if e.GetType() != pb.EntryConfChange {
 			continue
 		}
@@ -391,6 +398,7 @@ func (n *Node) deliver(messages []*pb.Message) {
 
 // send sends a Raft message to another node.
 func (n *Node) send(m *pb.Message) {
+	n.attachTimeline(m)
 	address := n.addressOf(m.GetTo())
 	envelope := Message{From: n.cfg.ID, To: m.GetTo(), History: n.membership.History, Raft: m}
 	switch {

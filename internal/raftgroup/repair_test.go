@@ -3,13 +3,11 @@ package raftgroup
 import (
 	"errors"
 	"io"
-	"maps"
 	"os"
 	"slices"
 	"strings"
 	"testing"
 
-	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/faulty"
 )
 
@@ -204,55 +202,6 @@ func TestRecoveryFromABrokenNode(t *testing.T) {
 	}
 	c.settle()
 	c.verify()
-}
-
-// A follower loses the end of its log, and forms a majority with one that lags. The old leader then has committed
-// entries that the new one lacks.
-func TestForkedLogIsGivenUp(t *testing.T) {
-	for seed := range campaign.Seeds(t, 200) {
-		c := foundedCluster(t, seed)
-		forked, followers := c.leader(), c.followers()
-		c.idle = true
-		c.Run(electionTimeout)
-		followers[0].stop(false)
-		followers[1].stop(false)
-		oldDisk, oldSnapshots := copyDisk(t, followers[1].disk), maps.Clone(followers[1].snapshots)
-		common := forked.data.writes
-		followers[1].start()
-		c.idle = false
-		target := c.acknowledged + 10 + c.Rand.IntN(200)
-		c.runUntil(100, func() bool { return c.acknowledged > target })
-		forked.stop(false)
-		followers[1].stop(false)
-		followers[1].disk, followers[1].snapshots = oldDisk, oldSnapshots
-
-		// The writes since then are lost, as documented. From now on, the guarantees have to hold again.
-		c.acknowledged, c.latestTerm = common, 0
-		clear(c.history)
-		followers[0].start()
-		followers[1].start()
-		c.runUntil(20, func() bool { return c.leader() != nil })
-		c.Run(c.upTo(4 * electionTimeout))
-		forked.hasForked = true
-		c.damaged = func(m *machine, err error) {
-			if m != forked || !strings.Contains(err.Error(), "forked") {
-				c.violate("%s is damaged: %v", m.address, err)
-			}
-			m.After(0, func() {
-				m.stop(false)
-				m.wipe()
-				m.start()
-			})
-		}
-		forked.start()
-		c.settle()
-		forked.hasForked = false
-		c.followers()[0].stop(false)
-		c.Run(electionTimeout)
-		c.cutPower()
-		c.settle()
-		c.verify()
-	}
 }
 
 // copyDisk returns a disk with the same files.

@@ -276,5 +276,6 @@ func (n *Node) beginRestore(encoded *pb.Snapshot) {
 		s.Index, s.File.Size, s.Membership)
 	s.replacesDataset = true
 	n.queueSnapshot(s)
-	n.membership, n.disk.lastIndex = s.Membership, s.Index
+	n.membership, n.timeline = s.Membership, s.Timeline
+	n.disk.lastIndex = s.Index
 }

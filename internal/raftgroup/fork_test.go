@@ -1,0 +1,146 @@
+package raftgroup
+
+import (
+	"errors"
+	"maps"
+	"testing"
+	"time"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+
+	"vermilion/internal/testutil/campaign"
+)
+
+// A follower loses the end of its log, and forms a majority with one that lags. The old leader then has committed
+// entries that the new one lacks.
+func TestForkedLogIsGivenUp(t *testing.T) {
+	for _, test := range []struct {
+		name      string
+		losesTerm bool          // the follower also forgets an election, so that the new leader may reuse its term
+		absence   time.Duration // the longest time for which the old leader stays away
+	}{
+		{"early", false, 4 * electionTimeout},
+		{"after a compaction", false, 40 * electionTimeout},
+		{"in the same term", true, 4 * electionTimeout},
+		{"in the same term after a compaction", true, 40 * electionTimeout},
+	} {
+		t.Run(test.name, func(t *testing.T) {
+			for seed := range campaign.Seeds(t, 100) {
+				c := foundedCluster(t, seed)
+				forked := c.forkLog(test.losesTerm)
+				c.Run(c.upTo(test.absence))
+				if !c.rejoin(forked) {
+					t.Fatalf("seed %d: the fork has not been reported", seed)
+				}
+				c.followers()[0].stop(false)
+				c.Run(electionTimeout)
+				c.cutPower()
+				c.settle()
+				c.verify()
+			}
+		})
+	}
+}
+
+// forkLog makes the group lose committed writes, and returns the stopped machine that still has them.
+func (c *cluster) forkLog(losesTerm bool) *machine {
+	forked, lagging, forgetful := c.leader(), c.followers()[0], c.followers()[1]
+	c.idle = true
+	c.Run(electionTimeout)
+	lagging.stop(false)
+	forgetful.stop(false)
+	oldDisk, oldSnapshots := copyDisk(c.t, forgetful.disk), maps.Clone(forgetful.snapshots)
+	common := forked.data.writes
+	if losesTerm {
+		forked.stop(false)
+		forked.start()
+	}
+	forgetful.start()
+	c.idle = false
+	target := c.acknowledged + 10 + c.Rand.IntN(200)
+	c.runUntil(100, func() bool { return c.acknowledged > target })
+	forked.stop(false)
+	forgetful.stop(false)
+	forgetful.disk, forgetful.snapshots = oldDisk, oldSnapshots
+
+	// The writes since then are lost, as documented. From now on, the guarantees have to hold again.
+	c.acknowledged, c.latestTerm = common, 0
+	clear(c.history)
+	lagging.start()
+	forgetful.start()
+	c.runUntil(20, func() bool { return c.acknowledged > common })
+	return forked
+}
+
+// rejoin starts a machine with a forked log, and replaces its disk if it reports the fork. It returns whether it did.
+func (c *cluster) rejoin(forked *machine) (reported bool) {
+	forked.hasForked = true
+	c.damaged = func(m *machine, err error) {
+		if m != forked || !errors.Is(err, ErrForked) {
+			c.violate("%s is damaged: %v", m.address, err)
+		}
+		reported = true
+		m.After(0, func() {
+			m.stop(false)
+			m.wipe()
+			m.start()
+		})
+	}
+	forked.start()
+	c.settle()
+	c.verify()
+	forked.hasForked = false
+	return reported
+}
+
+// timelineFrom returns the timeline of a log with one entry for each letter. An upper-case letter begins the term
+// with that number in the alphabet, and a lower-case one is the data of an entry.
+func timelineFrom(log string) (t timeline) {
+	for i, letter := range []byte(log) {
+		e := &pb.Entry{Index: new(uint64(i + 1)), Term: new(t.End.Term), Data: []byte{letter}}
+		if letter < 'a' {
+			e.Term, e.Data = new(uint64(letter-'A'+1)), nil
+		}
+		t.add(e)
+	}
+	return t
+}
+
+func TestTimelinesDiffer(t *testing.T) {
+	for _, test := range []struct {
+		a, b string
+		want uint64
+	}{
+		{"", "Axx", 0},
+		{"A", "AxxBx", 0},
+		{"Axx", "AxxBx", 0},
+		{"AxxB", "AxxBx", 0},
+		{"ABx", "ABxC", 0},
+		{"Axxx", "AxxBx", 4},
+		{"AxxBx", "AxxCx", 4},
+		{"AxxBx", "AxxByyy", 4},
+		{"AxxBxCx", "AxxByCx", 4},
+		{"AxxxBx", "AxxBxx", 4},
+	} {
+		a, b := timelineFrom(test.a), timelineFrom(test.b)
+		if got, reverse := a.firstDifference(b), b.firstDifference(a); got != test.want || reverse != test.want {
+			t.Errorf("%q and %q differ at %d, and in reverse at %d; want %d", test.a, test.b, got, reverse, test.want)
+		}
+	}
+}
+
+func TestTimelineKeepsLatestEpochs(t *testing.T) {
+	var current, earlier timeline
+	for i := uint64(1); i <= 3*maxEpochs; i++ {
+		current.add(&pb.Entry{Index: &i, Term: &i})
+		if i == maxEpochs+1 {
+			earlier = current
+		}
+		if index := current.firstDifference(earlier); index != 0 {
+			t.Fatalf("after %d terms, the timeline differs from its own past at entry %d", i, index)
+		}
+	}
+	if got := len(current.Epochs); got != maxEpochs {
+		t.Errorf("the timeline has %d epochs, want %d", got, maxEpochs)
+	}
+}
