@@ -44,6 +44,27 @@ func TestForkedLogIsReported(t *testing.T) {
 	})
 }
 
+// A node rejoins as a follower after a fork, so asking the leaders is not enough.
+func TestClusterCheckFindsForkedLogOfFollower(t *testing.T) {
+	t.Parallel()
+	c := grouptest.NewCluster(steadyWithPassword)
+	g := c.NewGroup(t)
+	for _, n := range g.Nodes {
+		n.Start(t)
+	}
+	mustClusterCLI(t, "secret", "create", g.Nodes[0].Addr)
+	leader := g.AwaitHealthy(t)
+	follower := g.Others(leader)[0]
+	awaitCheck(t, "secret", leader)
+	if err := os.Mkdir(filepath.Join(follower.Dir, "raft", "damaged-fork-1"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	oracle.Eventually(t, "the follower reports it", func() bool { return follower.Info("raft_forked_logs") == "1" })
+	if out, ok := clusterCLI(t, "secret", "check", leader.Addr); ok || !strings.Contains(out, "lost acknowledged") {
+		t.Errorf("the check does not report the forked log:\n%s", out)
+	}
+}
+
 // forkLog makes a group lose committed writes, and returns the only node that has them, once it has noticed.
 func forkLog(t *testing.T, g *grouptest.Group) *grouptest.Node {
 	t.Helper()

@@ -252,6 +252,9 @@ func (m *Manager) checkGroups() error {
 			m.reportProblem("[ERR] Shard %s (%s): %s\n", status["group"].Str, n.Addr(), status["problem"].Str)
 		}
 	}
+	if err := m.checkFollowers(); err != nil {
+		return err
+	}
 	if err := m.checkFounded(m.nodes[0]); err != nil {
 		return err
 	}
@@ -259,6 +262,24 @@ func (m *Manager) checkGroups() error {
 		return errReported
 	}
 	m.logf(plan.Success, "[OK] All groups are healthy, and agree on their users, settings and functions.\n")
+	return nil
+}
+
+// checkFollowers reports the followers that keep a forked log, which their leader does not know.
+func (m *Manager) checkFollowers() error {
+	for _, n := range m.nodes {
+		if !n.IsReplica() {
+			continue
+		}
+		reply, err := m.do(n, "INFO", "raft")
+		if err != nil {
+			return err
+		}
+		if info := remote.ParseInfo(reply.Str); cmp.Or(info["raft_forked_logs"], "0") != "0" {
+			m.reportProblem("[ERR] Shard %s may have lost acknowledged writes. See RAFT STATUS on %s.\n",
+				info["raft_group"], n.Addr())
+		}
+	}
 	return nil
 }
 
