@@ -75,7 +75,7 @@ func (p *pod) retireDir(name, reason string) error {
 		case errors.Is(err, fs.ErrNotExist):
 			return nil
 		case err == nil:
-			p.log.Warn("renamed a directory that is no longer used; you can delete it", "from", from, "to", to)
+			p.log.Warn("renamed a directory that the server no longer uses", "from", from, "to", to)
 			return fsys.SyncFile(fsys.OS, p.dir)
 		case !errors.Is(err, fs.ErrExist):
 			return err
