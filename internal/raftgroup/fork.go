@@ -5,10 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	pb "go.etcd.io/raft/v3/raftpb"
-
-	"vermilion/internal/base/logfile"
 )
 
 // Raft assumes that every leader has all committed entries, and that a term has only one leader. So the library
@@ -16,27 +15,75 @@ import (
 // and term to be equal, and replaces a log with any later snapshot. If a disk has lost entries, a leader can be elected
 // without them. A node that still has them would then discard them, or seem to store entries that it never accepted.
 //
-// A follower therefore compares its log with what a message carries, and with the leader's timeline. A voter does the
-// same with a candidate's timeline, so that one node with a forked log cannot make the majority give up theirs.
+// The nodes therefore compare the timelines in their Hellos, and ignore the Raft messages of a node on the other side of
+// a fork. A node gives up its log only when a majority is on the other side: one node's word is not enough, because a
+// leader that has been suspended may be the one that is alone. Entries and snapshots can overtake a Hello, so a
+// follower also checks those.
 
-// ErrForked is wrapped by the error for Host.Damaged if the node has committed entries that the leader lacks. Its files
-// may then hold the only copy of acknowledged writes.
+// ErrForked is wrapped by the error for Host.Damaged if the node has committed entries that the majority lacks. Its
+// files may then hold the only copy of acknowledged writes.
 var ErrForked = errors.New("the log has forked")
 
-// attachTimeline adds this node's timeline to an outgoing message, if the receiver should compare it.
-func (n *Node) attachTimeline(m *pb.Message) {
-	if m.GetType() == pb.MsgPreVote || (m.GetType() == pb.MsgApp && !n.isKnownToAgree(m.GetTo())) {
+// compareWith compares this node's log with that of a peer whose Hello has just arrived.
+func (n *Node) compareWith(p *peer) {
+	if p.history == "" || p.history != n.membership.History || n.founding != notFounding {
+		return
+	}
+	p.contradictsLog = n.contradictsTimeline(p.Timeline)
+	p.hasForked = p.contradictsLog || slices.Contains(p.Contradicts, n.cfg.ID)
+	if !p.hasForked {
+		return
+	}
+	if others := n.forkedAddresses(); len(others) > len(n.membership.Addresses)/2 {
+		n.fail(fmt.Errorf("%w: it contradicts the logs of %s", ErrForked, strings.Join(others, ", ")))
+	}
+}
+
+// hasForkedFrom reports whether another node is known to be on the other side of a fork.
+func (n *Node) hasForkedFrom(id uint64) bool {
+	p := n.peerByID(id)
+	return p != nil && p.hasForked
+}
+
+// forkedAddresses returns the addresses of the group whose nodes are on the other side of a fork.
+func (n *Node) forkedAddresses() (addresses []string) {
+	for _, address := range n.membership.Addresses {
+		if p := n.peerAt(address); p != nil && p.hasForked {
+			addresses = append(addresses, address)
+		}
+	}
+	return addresses
+}
+
+// forkProblem returns the text for Status.Problem while a fork has not been resolved, or "".
+func (n *Node) forkProblem() string {
+	others := n.forkedAddresses()
+	if len(others) == 0 {
+		return ""
+	}
+	return "the logs have forked between this node and " + strings.Join(others, ", ") + "; start the missing nodes, " +
+		"or stop the nodes of one side, keep their files, and see RAFT RECOVER on the other"
+}
+
+// presentTimeline makes sure that the receiver of a leader's message can compare the two logs before it accepts it.
+func (n *Node) presentTimeline(m *pb.Message) {
+	t, now := n.tenure, n.host.Now()
+	if t == nil {
+		return
+	}
+	if now-n.peers.greetedAt > n.cfg.ElectionTimeout { // the process has been suspended
+		n.greetPeers()
+	}
+	if m.GetType() != pb.MsgApp {
+		return
+	}
+	// A follower that has stored the second entry of this term has compared all that the timeline says.
+	if f := t.followers[m.GetTo()]; f == nil || f.match <= t.firstIndex+1 || now >= t.confirmed.Lease {
 		m.Context = mustMarshal(n.timeline)
 	}
 }
 
-// isKnownToAgree reports whether a follower has stored enough of the leader's term to have compared the two logs.
-func (n *Node) isKnownToAgree(id uint64) bool {
-	t := n.tenure
-	return t != nil && t.followers[id] != nil && t.followers[id].match > t.firstIndex+1
-}
-
-// timelineOf returns the timeline in a MsgApp, MsgSnap or MsgPreVote. It is empty if the message has none.
+// timelineOf returns the timeline in a MsgApp or a MsgSnap. It is empty if the message has none.
 func timelineOf(m *pb.Message) (timeline, error) {
 	if m.GetType() == pb.MsgSnap {
 		s, err := decodeSnapshot(m.GetSnapshot())
@@ -52,11 +99,9 @@ func timelineOf(m *pb.Message) (timeline, error) {
 	return t, nil
 }
 
-// isForked reports whether a message from the current leader or from a candidate contradicts this node's log. If it is
-// from a leader that is known to belong to the group, the node gives up its log.
-func (n *Node) isForked(envelope Message) (bool, error) {
-	m := envelope.Raft
-	if m.GetType() == pb.MsgHeartbeat || m.GetType() == pb.MsgVote {
+// contradictsMessage reports whether this node's log contradicts a message from a leader.
+func (n *Node) contradictsMessage(m *pb.Message) (bool, error) {
+	if m.GetType() == pb.MsgHeartbeat {
 		return false, nil
 	}
 	theirs, err := timelineOf(m)
@@ -64,58 +109,34 @@ func (n *Node) isForked(envelope Message) (bool, error) {
 		return false, err
 	}
 	n.drainRaft() // brings decided up to date after a start
-	index := n.forkFromTimeline(theirs)
-	if index == 0 && m.GetType() == pb.MsgApp {
-		index = n.forkFromEntries(m)
-	}
-	switch {
-	case index == 0 || !n.knows(envelope.From) || envelope.History != n.membership.History:
-	case m.GetType() == pb.MsgPreVote:
-		n.host.Logf(logfile.Warning, "Refusing to vote for %s, because the logs have forked at entry %d. If no leader "+
-			"is elected, stop the nodes of one side, and see RAFT RECOVER.", n.addressOf(envelope.From), index)
-	default:
-		n.fail(forkError(index))
-	}
-	return index != 0, nil
+	return n.contradictsTimeline(theirs) || n.contradictsEntries(m), nil
 }
 
-// forkFromTimeline returns the index of an entry at which this node's log contradicts another timeline, or 0.
-func (n *Node) forkFromTimeline(theirs timeline) uint64 {
-	if index := n.timeline.firstDifference(theirs); index != 0 {
-		return index
-	}
+// contradictsTimeline reports whether this node's log contradicts another node's timeline.
+func (n *Node) contradictsTimeline(theirs timeline) bool {
 	for _, e := range theirs.Epochs {
 		if e.Index >= n.decided && e.Sum != 0 && n.hasConflict(e.Index+1, e.Term, e.Sum) {
-			return e.Index + 1
+			return true
 		}
 	}
-	if n.contradicts(theirs.End.Index, theirs.End.Term) {
-		return theirs.End.Index
-	}
-	return 0
+	return n.timeline.contradicts(theirs) || n.contradicts(theirs.End.Index, theirs.End.Term)
 }
 
-// forkFromEntries returns the index of an entry at which this node's log contradicts the entries of a message, or 0.
-// A new leader's timeline may lack them, because it does not know yet that they have committed.
-func (n *Node) forkFromEntries(m *pb.Message) uint64 {
-	if n.contradicts(m.GetIndex(), m.GetLogTerm()) {
-		return m.GetIndex()
-	}
+// contradictsEntries reports whether this node's log contradicts the entries of a message. A new leader's timeline may
+// lack them, because it does not know yet that they have committed.
+func (n *Node) contradictsEntries(m *pb.Message) bool {
 	entries := m.GetEntries()
-	for _, e := range entries {
-		if n.contradicts(e.GetIndex(), e.GetTerm()) {
-			return e.GetIndex()
-		}
+	hasOtherTerm := func(e *pb.Entry) bool { return n.contradicts(e.GetIndex(), e.GetTerm()) }
+	if n.contradicts(m.GetIndex(), m.GetLogTerm()) || slices.ContainsFunc(entries, hasOtherTerm) {
+		return true
 	}
 	// Comparing one entry is enough, because a leader probes no further back than to the last entry that can match.
 	first := slices.IndexFunc(entries, func(e *pb.Entry) bool { return len(e.GetData()) != 0 })
 	if first < 0 {
-		return 0
+		return false
 	}
-	if e := entries[first]; e.GetIndex() <= n.disk.lastIndex && n.hasConflict(e.GetIndex(), e.GetTerm(), entrySum(e)) {
-		return e.GetIndex()
-	}
-	return 0
+	e := entries[first]
+	return e.GetIndex() <= n.disk.lastIndex && n.hasConflict(e.GetIndex(), e.GetTerm(), entrySum(e))
 }
 
 // contradicts reports whether the entry at an index has committed here with another term.
@@ -134,8 +155,4 @@ func (n *Node) contradicts(index, term uint64) bool {
 func (n *Node) hasConflict(index, term uint64, sum uint32) bool {
 	own, err := n.log.Entries(index, index+1, 0)
 	return err == nil && own[0].GetTerm() == term && entrySum(own[0]) != sum
-}
-
-func forkError(index uint64) error {
-	return fmt.Errorf("%w: the leader's log differs from this node's at entry %d", ErrForked, index)
 }

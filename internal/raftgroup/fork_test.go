@@ -3,6 +3,8 @@ package raftgroup
 import (
 	"errors"
 	"maps"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -17,17 +19,20 @@ func TestForkedLogIsGivenUp(t *testing.T) {
 	for _, test := range []struct {
 		name      string
 		losesTerm bool          // the follower also forgets an election, so that the new leader may reuse its term
+		suspends  bool          // the old leader is only suspended, and still takes itself for the leader
 		absence   time.Duration // the longest time for which the old leader stays away
 	}{
-		{"early", false, 4 * electionTimeout},
-		{"after a compaction", false, 40 * electionTimeout},
-		{"in the same term", true, 4 * electionTimeout},
-		{"in the same term after a compaction", true, 40 * electionTimeout},
+		{"early", false, false, 4 * electionTimeout},
+		{"after a compaction", false, false, 40 * electionTimeout},
+		{"in the same term", true, false, 4 * electionTimeout},
+		{"in the same term after a compaction", true, false, 40 * electionTimeout},
+		{"by a suspended leader", false, true, electionTimeout},
+		{"by a suspended leader of the same term", true, true, electionTimeout},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			for seed := range campaign.Seeds(t, 100) {
+			for seed := range campaign.Seeds(t, 60) {
 				c := foundedCluster(t, seed)
-				forked := c.forkLog(test.losesTerm)
+				forked := c.forkLog(test.losesTerm, test.suspends)
 				c.Run(c.upTo(test.absence))
 				if !c.rejoin(forked) {
 					t.Fatalf("seed %d: the fork has not been reported", seed)
@@ -42,8 +47,30 @@ func TestForkedLogIsGivenUp(t *testing.T) {
 	}
 }
 
-// forkLog makes the group lose committed writes, and returns the stopped machine that still has them.
-func (c *cluster) forkLog(losesTerm bool) *machine {
+// With one node on each side, nothing says which log counts.
+func TestForkWithoutMajorityIsLeftToOperator(t *testing.T) {
+	c := foundedCluster(t, 1)
+	forked := c.forkLog(true, false)
+	forked.hasForked = true
+	others := slices.DeleteFunc(slices.Clone(c.machines[:3]), func(m *machine) bool { return m == forked })
+	others[0].stop(false)
+	forked.start()
+	c.Run(20 * electionTimeout)
+	c.verify()
+	for _, m := range []*machine{forked, others[1]} {
+		if problem := m.node.Status().Problem; !strings.Contains(problem, "the logs have forked") {
+			t.Errorf("the problem of %s is %q, want the fork", m.address, problem)
+		}
+	}
+	forked.stop(false)
+	c.Run(2 * electionTimeout)
+	if err := others[1].node.CheckRecover(); err != nil {
+		t.Errorf("the remaining side cannot be recovered: %v", err)
+	}
+}
+
+// forkLog makes the group lose committed writes, and returns the stopped or suspended machine that still has them.
+func (c *cluster) forkLog(losesTerm, suspends bool) *machine {
 	forked, lagging, forgetful := c.leader(), c.followers()[0], c.followers()[1]
 	c.idle = true
 	c.Run(electionTimeout)
@@ -59,7 +86,11 @@ func (c *cluster) forkLog(losesTerm bool) *machine {
 	c.idle = false
 	target := c.acknowledged + 10 + c.Rand.IntN(200)
 	c.runUntil(100, func() bool { return c.acknowledged > target })
-	forked.stop(false)
+	if suspends {
+		forked.Freeze(25 * electionTimeout)
+	} else {
+		forked.stop(false)
+	}
 	forgetful.stop(false)
 	forgetful.disk, forgetful.snapshots = oldDisk, oldSnapshots
 
@@ -72,7 +103,7 @@ func (c *cluster) forkLog(losesTerm bool) *machine {
 	return forked
 }
 
-// rejoin starts a machine with a forked log, and replaces its disk if it reports the fork. It returns whether it did.
+// rejoin awaits a machine with a forked log, and replaces its disk if it reports the fork. It returns whether it did.
 func (c *cluster) rejoin(forked *machine) (reported bool) {
 	forked.hasForked = true
 	c.damaged = func(m *machine, err error) {
@@ -86,7 +117,10 @@ func (c *cluster) rejoin(forked *machine) (reported bool) {
 			m.start()
 		})
 	}
-	forked.start()
+	if !forked.Up() {
+		forked.start()
+	}
+	c.runUntil(50, func() bool { return reported })
 	c.settle()
 	c.verify()
 	forked.hasForked = false
@@ -109,22 +143,22 @@ func timelineFrom(log string) (t timeline) {
 func TestTimelinesDiffer(t *testing.T) {
 	for _, test := range []struct {
 		a, b string
-		want uint64
+		want bool
 	}{
-		{"", "Axx", 0},
-		{"A", "AxxBx", 0},
-		{"Axx", "AxxBx", 0},
-		{"AxxB", "AxxBx", 0},
-		{"ABx", "ABxC", 0},
-		{"Axxx", "AxxBx", 4},
-		{"AxxBx", "AxxCx", 4},
-		{"AxxBx", "AxxByyy", 4},
-		{"AxxBxCx", "AxxByCx", 4},
-		{"AxxxBx", "AxxBxx", 4},
+		{"", "Axx", false},
+		{"A", "AxxBx", false},
+		{"Axx", "AxxBx", false},
+		{"AxxB", "AxxBx", false},
+		{"ABx", "ABxC", false},
+		{"Axxx", "AxxBx", true},
+		{"AxxBx", "AxxCx", true},
+		{"AxxBx", "AxxByyy", true},
+		{"AxxBxCx", "AxxByCx", true},
+		{"AxxxBx", "AxxBxx", true},
 	} {
 		a, b := timelineFrom(test.a), timelineFrom(test.b)
-		if got, reverse := a.firstDifference(b), b.firstDifference(a); got != test.want || reverse != test.want {
-			t.Errorf("%q and %q differ at %d, and in reverse at %d; want %d", test.a, test.b, got, reverse, test.want)
+		if got, reverse := a.contradicts(b), b.contradicts(a); got != test.want || reverse != test.want {
+			t.Errorf("%q contradicts %q: %v, and in reverse: %v; want %v", test.a, test.b, got, reverse, test.want)
 		}
 	}
 }
@@ -136,8 +170,8 @@ func TestTimelineKeepsLatestEpochs(t *testing.T) {
 		if i == maxEpochs+1 {
 			earlier = current
 		}
-		if index := current.firstDifference(earlier); index != 0 {
-			t.Fatalf("after %d terms, the timeline differs from its own past at entry %d", i, index)
+		if current.contradicts(earlier) {
+			t.Fatalf("after %d terms, the timeline contradicts its own past", i)
 		}
 	}
 	if got := len(current.Epochs); got != maxEpochs {

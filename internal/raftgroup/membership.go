@@ -167,7 +167,7 @@ func (n *Node) changeAddresses(next Membership) error {
 func (n *Node) reachesMajority(m Membership) bool {
 	voters, reachable := m.confState().GetVoters(), 0
 	for _, id := range voters {
-		if id == n.cfg.ID || n.peerByID(id) != nil {
+		if id == n.cfg.ID || (n.peerByID(id) != nil && !n.hasForkedFrom(id)) {
 			reachable++
 		}
 	}

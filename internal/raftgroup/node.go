@@ -210,6 +210,9 @@ func (n *Node) step(envelope Message) error {
 	if m.GetTo() != n.cfg.ID || n.isForeign(envelope.History) || n.founding != notFounding || n.damaged {
 		return nil
 	}
+	if n.hasForkedFrom(envelope.From) {
+		return nil
+	}
 	switch m.GetType() {
 	case pb.MsgHeartbeat, pb.MsgApp, pb.MsgSnap:
 		if m.GetTerm() < n.term() {
@@ -219,7 +222,7 @@ func (n *Node) step(envelope Message) error {
 			n.checkLostEntries(envelope)
 			return nil
 		}
-		if forked, err := n.isForked(envelope); forked || err != nil {
+		if forked, err := n.contradictsMessage(m); forked || err != nil {
 			return err
 		}
 		n.noVoteBefore = n.host.Now() + n.cfg.ElectionTimeout
@@ -230,9 +233,6 @@ func (n *Node) step(envelope Message) error {
 	case pb.MsgVote, pb.MsgPreVote:
 		if !isTransferVote(m) && n.host.Now() < n.noVoteBefore {
 			return nil
-		}
-		if forked, err := n.isForked(envelope); forked || err != nil {
-			return err
 		}
 	case pb.MsgTimeoutNow:
 		if n.leaving {
@@ -255,7 +255,7 @@ func (n *Node) checkLostEntries(heartbeat Message) {
 
 // isTransferVote reports whether a vote was requested on the orders of the previous leader, which has given up its
 // lease.
-func isTransferVote(m *pb.Message) bool { return m.GetType() == pb.MsgVote && len(m.GetContext()) != 0 }
+func isTransferVote(m *pb.Message) bool { return len(m.GetContext()) != 0 }
 
 // isForeign reports whether a peer with the given history belongs to a group that was founded separately.
 func (n *Node) isForeign(history string) bool {
@@ -398,7 +398,7 @@ func (n *Node) deliver(messages []*pb.Message) {
 
 // send sends a Raft message to another node.
 func (n *Node) send(m *pb.Message) {
-	n.attachTimeline(m)
+	n.presentTimeline(m)
 	address := n.addressOf(m.GetTo())
 	envelope := Message{From: n.cfg.ID, To: m.GetTo(), History: n.membership.History, Raft: m}
 	switch {

@@ -28,6 +28,9 @@ type Hello struct {
 	Traits          Traits        `json:"traits,omitzero"`
 	Probe           probe         `json:"probe,omitzero"`
 
+	Timeline    timeline `json:"timeline,omitzero"`
+	Contradicts []uint64 `json:"contradicts,omitempty"` // the IDs of the nodes whose timelines its log contradicts
+
 	Defect string `json:"defect,omitempty"` // why the sender's dataset is broken
 	Needs  uint64 `json:"needs,omitempty"`  // it asks for a snapshot at this index or a later one
 	// Unloadable is set if the sender cannot load its snapshot, so that no group can be recovered from it.
@@ -71,6 +74,9 @@ type peer struct {
 	id      uint64
 	history string
 	heardAt time.Duration
+
+	contradictsLog bool // its timeline contradicts this node's log
+	hasForked      bool // that, or the reverse; only one of two nodes may still have the entries that show a fork
 }
 
 // peers is what a node knows about the addresses of its group.
@@ -79,7 +85,8 @@ type peers struct {
 	list []*peer // one for each ID, in order of appearance
 	// judgedAt is the time of the last tick or message. A peer's age is measured against it and not against the clock,
 	// so that a peer that a call has found once is still there when the call looks it up again.
-	judgedAt time.Duration
+	judgedAt  time.Duration
+	greetedAt time.Duration // when this node last sent its Hellos
 }
 
 // maxPeers limits the number of peers that a node remembers.
@@ -108,6 +115,8 @@ func (n *Node) greetPeers() {
 	if n.membership.History == "" {
 		hello.UsersSum = n.cfg.UsersSum
 	}
+	n.peers.greetedAt = n.host.Now()
+	hello.Timeline = n.timeline
 	hello.Health = n.health()
 	hello.Pause = n.backlog.pause
 	targets := slices.Clone(hello.Addresses)
@@ -117,6 +126,9 @@ func (n *Node) greetPeers() {
 	for _, p := range n.peers.list {
 		if n.isRecent(p) {
 			hello.Hears = append(hello.Hears, p.id)
+			if p.contradictsLog {
+				hello.Contradicts = append(hello.Contradicts, p.id)
+			}
 			targets = append(targets, p.From)
 			// This node may not know the leader's address, and the leader need not talk to it before it has called.
 			if n.lagsBehind(p) {
@@ -169,6 +181,7 @@ func (n *Node) receiveHello(m Message) {
 	*p = peer{Hello: *m.Hello, id: m.From, history: m.History, heardAt: n.host.Now()}
 	n.noteClock(m.From, &m.Hello.Health)
 	n.measureRoundTrip(p)
+	n.compareWith(p)
 }
 
 // forgetSilentPeers forgets the nodes that are not members and have not been heard recently.

@@ -233,11 +233,9 @@ func (n *Node) storeRepair() {
 		n.dropReceived()
 	case n.tenure != nil && !n.isBroken(): // its followers may need the entries
 		n.dropReceived()
+	case n.contradictsTimeline(r.received.Timeline):
+		n.dropReceived()
 	default:
-		if index := n.forkFromTimeline(r.received.Timeline); index != 0 {
-			n.fail(forkError(index))
-			return
-		}
 		n.host.Logf(logfile.Notice, "Replacing the Raft log up to entry %d with the leader's snapshot",
 			r.received.Index)
 		r.received.replacesDataset = true

@@ -214,6 +214,9 @@ func (n *Node) problem(s *Status) string {
 				"it, or raise its raft-max-log-format", address, s.Format, p.Format)
 		}
 	}
+	if fork := n.forkProblem(); fork != "" {
+		return fork
+	}
 	var absent, broken []string
 	for _, m := range s.Members {
 		if p := n.peerByID(m.ID); p != nil && p.Defect != "" {

@@ -42,24 +42,14 @@ func (t *timeline) add(e *pb.Entry) {
 	t.End = logEnd{Term: e.GetTerm(), Index: e.GetIndex()}
 }
 
-// firstDifference returns the index of the first entry that is known to differ between two timelines, or 0.
-func (t *timeline) firstDifference(other timeline) uint64 {
+// contradicts reports whether two timelines differ in the part of the log that both describe.
+func (t *timeline) contradicts(other timeline) bool {
 	if len(t.Epochs) == 0 || len(other.Epochs) == 0 {
-		return 0
+		return false
 	}
 	first := max(t.Epochs[0].Index, other.Epochs[0].Index)
 	last := min(t.End.Index, other.End.Index)
-	ours, theirs := t.between(first, last), other.between(first, last)
-	for len(ours) != 0 && len(theirs) != 0 {
-		if ours[0] != theirs[0] {
-			return min(ours[0].Index, theirs[0].Index)
-		}
-		ours, theirs = ours[1:], theirs[1:]
-	}
-	if unmatched := slices.Concat(ours, theirs); len(unmatched) != 0 {
-		return unmatched[0].Index
-	}
-	return 0
+	return !slices.Equal(t.between(first, last), other.between(first, last))
 }
 
 // between returns the epochs that begin in a range of indexes, as they were when the log ended with that range.
