@@ -15,8 +15,8 @@ import (
 // and term to be equal, and replaces a log with any later snapshot. If a disk has lost entries, a leader can be elected
 // without them. A node that still has them would then discard them, or seem to store entries that it never accepted.
 //
-// The nodes therefore compare the timelines in their Hellos, and ignore the Raft messages of a node on the other side of
-// a fork. A node gives up its log only when a majority is on the other side: one node's word is not enough, because a
+// The nodes therefore compare the timelines in their Hellos, and ignore the Raft messages of a node on the other side
+// of a fork. A node gives up its log only when a majority is on the other side: one node's word is not enough, since a
 // leader that has been suspended may be the one that is alone. Entries and snapshots can overtake a Hello, so a
 // follower also checks those.
 
