@@ -61,8 +61,8 @@ func (n *Node) forkProblem() string {
 	if len(others) == 0 {
 		return ""
 	}
-	return "the logs have forked between this node and " + strings.Join(others, ", ") + "; start the missing nodes, " +
-		"or stop the nodes of one side, keep their files, and see RAFT RECOVER on the other"
+	return "the logs have forked between this node and " + strings.Join(others, ", ") + "; start any missing " +
+		"nodes, or move raft-dir away on one side and keep it, and use RAFT RECOVER if the other side has no leader"
 }
 
 // presentTimeline makes sure that the receiver of a leader's message can compare the two logs before it accepts it.
@@ -79,7 +79,7 @@ func (n *Node) presentTimeline(m *pb.Message) {
 	}
 	// A follower that has stored the second entry of this term has compared all that the timeline says.
 	if f := t.followers[m.GetTo()]; f == nil || f.match <= t.firstIndex+1 || now >= t.confirmed.Lease {
-		m.Context = mustMarshal(n.timeline)
+		m.Context = mustMarshal(n.timeline.recent())
 	}
 }
 

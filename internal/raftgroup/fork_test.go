@@ -69,6 +69,20 @@ func TestForkWithoutMajorityIsLeftToOperator(t *testing.T) {
 	}
 }
 
+// The timelines in the Hellos then have nothing in common.
+func TestForkIsFoundAfterManyTerms(t *testing.T) {
+	c := foundedCluster(t, 1)
+	forked := c.forkLog(false, false)
+	for range 100 {
+		before := c.acknowledged
+		c.leader().node.stepDown("the test says so")
+		c.runUntil(50, func() bool { return c.acknowledged > before+10 && c.leader() != nil })
+	}
+	if !c.rejoin(forked) {
+		t.Fatal("the fork has not been reported")
+	}
+}
+
 // forkLog makes the group lose committed writes, and returns the stopped or suspended machine that still has them.
 func (c *cluster) forkLog(losesTerm, suspends bool) *machine {
 	forked, lagging, forgetful := c.leader(), c.followers()[0], c.followers()[1]
@@ -165,10 +179,10 @@ func TestTimelinesDiffer(t *testing.T) {
 
 func TestTimelineKeepsLatestEpochs(t *testing.T) {
 	var current, earlier timeline
-	for i := uint64(1); i <= 3*maxEpochs; i++ {
+	for i := uint64(1); i <= maxEpochs+10; i++ {
 		current.add(&pb.Entry{Index: &i, Term: &i})
 		if i == maxEpochs+1 {
-			earlier = current
+			earlier = current.recent()
 		}
 		if current.contradicts(earlier) {
 			t.Fatalf("after %d terms, the timeline contradicts its own past", i)

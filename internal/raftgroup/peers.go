@@ -116,7 +116,7 @@ func (n *Node) greetPeers() {
 		hello.UsersSum = n.cfg.UsersSum
 	}
 	n.peers.greetedAt = n.host.Now()
-	hello.Timeline = n.timeline
+	hello.Timeline = n.timeline.recent()
 	hello.Health = n.health()
 	hello.Pause = n.backlog.pause
 	targets := slices.Clone(hello.Addresses)

@@ -23,8 +23,15 @@ type epoch struct {
 	Sum uint32 `json:"sum"`
 }
 
-// maxEpochs is the number of epochs that a timeline keeps.
-const maxEpochs = 64
+const (
+	maxEpochs    = 4096 // the number of epochs that a timeline keeps
+	recentEpochs = 4    // and that frequent messages carry
+)
+
+// recent returns the end of the timeline. That is enough for a node with a longer log to compare it with its own.
+func (t *timeline) recent() timeline {
+	return timeline{Epochs: t.Epochs[max(len(t.Epochs)-recentEpochs, 0):], End: t.End}
+}
 
 func entrySum(e *pb.Entry) uint32 { return crc32.ChecksumIEEE(e.GetData()) }
 

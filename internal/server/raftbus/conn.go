@@ -25,7 +25,7 @@ const (
 )
 
 // maxJSONFrame is the size in bytes of the longest handshake, verdict or Hello.
-const maxJSONFrame = 16 << 10
+const maxJSONFrame = 8 << 10
 
 // handshake is the first frame of a connection, in JSON.
 type handshake struct {
