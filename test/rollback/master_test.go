@@ -60,7 +60,15 @@ func TestServiceResumesWithoutFailover(t *testing.T) {
 		imitateSentinel(t, replica)
 		crash(t, w, master)
 		master.Start()
-		time.Sleep(replication.FailoverTime - time.Millisecond)
+		started := time.Now()
+		time.Sleep(replication.PingRefusalTime - time.Millisecond)
+		wantReply(t, master, "PING", "ROLLBACK")
+
+		// Sentinels must see the master return well before it takes writes, or a late failover would discard them.
+		time.Sleep(500 * time.Millisecond)
+		wantReply(t, master, "PING", "PONG")
+		wantReply(t, master, "SET k v", "MASTERDOWN")
+		time.Sleep(replication.FailoverTime - time.Since(started) - time.Millisecond)
 		wantInfo(t, master, "repl_rollback_state", "yielding")
 		time.Sleep(margin)
 		wantInfo(t, master, "repl_rollback_state", "settled")

@@ -19,6 +19,7 @@ import (
 type Guard struct {
 	Restart
 	state GuardState
+	now   time.Duration // of the last Call or Tick
 	// The replicas that have called, by name: those with later writes, with the time of the last call, and the others.
 	ahead    map[string]time.Duration
 	notAhead map[string]bool
@@ -52,9 +53,13 @@ func (s GuardState) String() string { return [...]string{"settled", "checking", 
 const (
 	// CheckTime is how long the master waits for its replicas, which try to connect once a second.
 	CheckTime = 5 * time.Second
+	// PingRefusalTime is when a master that yields answers PING again. Each Sentinel notices that within a second, and
+	// begins no failover afterwards.
+	PingRefusalTime = 6 * time.Second
 	// FailoverTime is when the master stops waiting for a failover, provided that the replicas with later writes are
-	// still calling. A failover that it has asked for takes two or three seconds.
-	FailoverTime = 8 * time.Second
+	// still calling. By then, a failover that began at the last moment has promoted its replica. If the master took
+	// writes any sooner, that promotion would discard them.
+	FailoverTime = PingRefusalTime + 2*time.Second
 	// MaxYieldTime is when the master stops waiting if such a replica has fallen silent. That usually means that the
 	// replica has been promoted, and Sentinel needs up to 20 seconds more to reconfigure the former master.
 	MaxYieldTime = time.Minute
@@ -83,6 +88,13 @@ func (g *Guard) State() GuardState { return g.state }
 // replicas serves while it is Checking, because it looks like any new server.
 func (g *Guard) Holds() bool {
 	return g.state == Yielding || (g.state == Checking && (g.Replicas > 0 || g.Strict))
+}
+
+// RefusesPing reports whether the master must answer PING with PingRefusal, so that Sentinels begin a failover.
+func (g *Guard) RefusesPing() bool { return g.refusesPingAt(g.now) }
+
+func (g *Guard) refusesPingAt(now time.Duration) bool {
+	return g.state == Yielding && (g.Strict || now < PingRefusalTime)
 }
 
 // LostWrites reports whether a replica has shown that the master has lost writes.
@@ -139,13 +151,18 @@ func (g *Guard) isAhead(replica Lineage, currentID string) bool {
 
 // Tick lets time pass.
 func (g *Guard) Tick(now time.Duration) {
-	if g.IsDue(now) {
+	g.now = now
+	if g.hasWaitedEnough(now) {
 		g.Settle()
 	}
 }
 
-// IsDue reports whether Tick would end the wait.
+// IsDue reports whether Tick would change what the master answers.
 func (g *Guard) IsDue(now time.Duration) bool {
+	return g.hasWaitedEnough(now) || g.refusesPingAt(now) != g.RefusesPing()
+}
+
+func (g *Guard) hasWaitedEnough(now time.Duration) bool {
 	switch g.state {
 	case Checking:
 		allHaveCalled := g.Replicas > 0 && len(g.notAhead) >= g.Replicas && !g.LostWrites()

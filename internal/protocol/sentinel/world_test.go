@@ -339,7 +339,7 @@ func (m *machine) answer(k *wire, argv []string) {
 	}
 	switch argv[0] {
 	case "PING":
-		if m.data != nil && m.data.Yielding() {
+		if m.data != nil && m.data.RefusesPing() {
 			k.reply(resp.Value{Type: resp.TypeError, Str: replication.PingRefusal})
 			return
 		}

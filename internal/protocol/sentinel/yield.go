@@ -12,7 +12,7 @@ const yieldCode = "ROLLBACK"
 // noteYielding records whether the master's reply to PING says that it yields.
 func (s *Sentinel) noteYielding(m *master, yielding bool) {
 	if !yielding {
-		// A master that has given up waiting accepts writes again, which a promotion would discard.
+		// A master that has given up waiting is about to accept writes, which a promotion would discard.
 		state := m.failover.state
 		if m.yieldingSince != 0 && state != noFailover && state <= sendPromotion && !m.failover.forced {
 			s.abortWithoutDelay(m, "-failover-abort-master-resumed")

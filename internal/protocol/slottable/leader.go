@@ -150,7 +150,7 @@ func (l *Leader) Unconfirmed() []ShardID {
 	return slices.DeleteFunc(t.members(), func(id ShardID) bool { return id == t.Self || l.confirmed[id] })
 }
 
-// AcceptLoss opens the slots in Table.Missed. It is for an operator who has restored them, or has given up their keys.
+// AcceptLoss opens the slots in Table.Missed. Their keys must have been restored, or given up.
 func (l *Leader) AcceptLoss() error {
 	if err := l.table.CheckActive(); err != nil {
 		return err

@@ -40,6 +40,7 @@ const (
 	SamplesClusterChecks // commands are sampled for cluster compatibility; see cluster_check.go
 	AwaitsReplicas       // this master has restarted, and commands wait until it knows whether it has lost data
 	Yielding             // this master has lost data in a restart, and refuses commands so that a replica takes over
+	RefusesPing          // it also refuses PING, so that Sentinels begin a failover
 
 	// The remaining conditions occur only in a Raft group; see group.go.
 

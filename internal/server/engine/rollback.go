@@ -27,7 +27,7 @@ func (s *Session) awaitsReplicas(row *cmdtable.Row) bool {
 // refuseWhileYielding returns the error with which a master that has lost data refuses a command, or "".
 func (s *Session) refuseWhileYielding(row *cmdtable.Row) string {
 	switch {
-	case row == pingRow:
+	case row == pingRow && s.Loop.Engine.Conditions.Any(RefusesPing):
 		return replication.PingRefusal
 	case s.usesDataset(row):
 		return errYielding

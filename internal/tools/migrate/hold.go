@@ -90,7 +90,7 @@ func isRefusal(err error) bool {
 	return ok && reply.HasCode("ERR", "NOPERM")
 }
 
-// mastersInImportMode asks with CLIENT IMPORT-SOURCE, which a user who may not run CONFIG can send too.
+// mastersInImportMode asks with CLIENT IMPORT-SOURCE, because the account may lack the right to run CONFIG.
 func (c *client) mastersInImportMode() (hosts []string, err error) {
 	for _, host := range c.masters() {
 		_, err := c.runOn(host, 0, "CLIENT", "IMPORT-SOURCE", "ON")

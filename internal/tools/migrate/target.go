@@ -35,7 +35,7 @@ func (c *client) join(host string, cn *remote.Conn) error {
 func (c *client) isDurableShard(host string) bool { return c.isCluster() && c.groups[host] != "" }
 
 // allowMissedSlots lets a connection use the slots that a durable cluster has closed because they may have lost keys.
-// A user who may not do that can still write to the other slots.
+// If the account lacks the right to do that, the other slots can still be written.
 func allowMissedSlots(cn *remote.Conn, r *report) error {
 	_, refusal := cn.Do("RAFT", "RESTORING", "ON")
 	if !isRefusal(refusal) {

@@ -103,6 +103,9 @@ func (s *Server) Offset() int64 { return s.data.lineage.Current().End }
 // Yielding reports whether the server is a master that asks to be replaced.
 func (s *Server) Yielding() bool { return s.guard.State() == replication.Yielding }
 
+// RefusesPing reports whether the server asks Sentinels for a failover.
+func (s *Server) RefusesPing() bool { return s.guard.RefusesPing() }
+
 // Linked reports whether the server is a replica whose link is up.
 func (s *Server) Linked() bool {
 	return s.node.Up() && s.master != nil && s.master.node.Up() && s.link == s.master.session

@@ -56,6 +56,7 @@ func (m *Master) applyRollbackProtection() error {
 func (m *Master) changeGuard(change func()) {
 	before, held := m.guard.State(), m.guard.Holds()
 	change()
+	m.engine.Conditions.Set(engine.RefusesPing, m.guard.RefusesPing())
 	state := m.guard.State()
 	if state == before && m.guard.Holds() == held {
 		return
