@@ -40,10 +40,11 @@ var copyRunbooks = []runbook{{
 		healthyGroup(s)
 		s.forkLog("abc")
 	},
-	steps:  readForkedLog("orders"),
-	wrong:  []target{node("a"), leader("bc")},
-	groups: []string{"abc"},
-	goal:   wantOnAll("abc", "acknowledged", "GET "+forkedKey),
+	steps:       readForkedLog("orders"),
+	beginsAgain: true,
+	wrong:       []target{node("a"), leader("bc")},
+	groups:      []string{"abc"},
+	goal:        wantOnAll("abc", "acknowledged", "GET "+forkedKey),
 }, {
 	name:     "forked log in a shard",
 	sections: []string{troubleshooting + "The log has forked", copies + "Read one node or one shard"},
@@ -51,10 +52,11 @@ var copyRunbooks = []runbook{{
 		twoShards(s)
 		s.forkLog("abc")
 	},
-	steps:  readForkedLog("s1"),
-	wrong:  []target{node("a"), node("d")},
-	groups: []string{"abc", "def"},
-	goal:   wantOnAll("abc", "acknowledged", "GET "+forkedKey),
+	steps:       readForkedLog("s1"),
+	beginsAgain: true,
+	wrong:       []target{node("a"), node("d")},
+	groups:      []string{"abc", "def"},
+	goal:        wantOnAll("abc", "acknowledged", "GET "+forkedKey),
 }}
 
 // copyGroup returns the steps that start a copy of a group. Only those for its first machine have slips, because the

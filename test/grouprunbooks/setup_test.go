@@ -1,9 +1,13 @@
 package grouprunbooks
 
 import (
+	"errors"
 	"fmt"
+	"path"
 	"strings"
 	"time"
+
+	"vermilion/test/world"
 )
 
 // setupRunbooks found a group, or end one.
@@ -94,9 +98,27 @@ var setupRunbooks = []runbook{{
 		onEach("a", "start", (*machine).restart),
 		action("start the applications", target{}, resumeApplication),
 	),
+	remedy:      returnToGroup,
 	beginsAgain: true,
-	goal:        wantOnAll("a", "aof_enabled:1", "INFO persistence"),
+	goal: allOf(wantOnAll("a", "aof_enabled:1", "INFO persistence"), func(s *site) error {
+		if s.machine("a").info()["raft_role"] != "" {
+			return errors.New("a is still in the group")
+		}
+		return nil
+	}),
 }}
+
+// returnToGroup undoes the steps that lead to a single server.
+func returnToGroup(s *site) {
+	a := s.machine("a")
+	s.must(a.stop())
+	for _, aside := range a.Glob("raft.*") {
+		_ = a.moveAway("raft") // there is one only if the node has been started since
+		s.must(a.Disk().Rename(path.Join(world.Dir, aside), path.Join(world.Dir, "raft")))
+	}
+	a.unconfigure("appendonly")
+	s.startGroup("orders", "abc")
+}
 
 func pauseApplication(s *site, _ *machine) error {
 	s.app.setPaused(true)

@@ -94,7 +94,7 @@ func TestCrashUnderPatientRedisSentinels(t *testing.T) {
 // These Sentinels are ready for a failover at about the time at which a master stops yielding.
 func TestCrashUnderRedisSentinelsThatActLate(t *testing.T) {
 	t.Parallel()
-	for _, downAfter := range []string{"6000", "7000", "7700"} {
+	for _, downAfter := range []string{"6000", "7000", "7600"} {
 		t.Run(downAfter, func(t *testing.T) {
 			compare(t, func(s *site) {
 				master := s.server()
@@ -102,8 +102,8 @@ func TestCrashUnderRedisSentinelsThatActLate(t *testing.T) {
 				s.program = s.redis
 				s.monitor(master, "sentinel down-after-milliseconds m "+downAfter)
 				s.fillBeyondSnapshot()
-				s.startLoad()
 				master.crash()
+				s.set("price", "new")
 			})
 		})
 	}
