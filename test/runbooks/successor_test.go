@@ -94,7 +94,7 @@ func TestCrashUnderPatientRedisSentinels(t *testing.T) {
 // These Sentinels are ready for a failover at about the time at which a master stops yielding.
 func TestCrashUnderRedisSentinelsThatActLate(t *testing.T) {
 	t.Parallel()
-	for _, downAfter := range []string{"6000", "7000", "7600"} {
+	for _, downAfter := range []string{"5000", "6000", "7600"} {
 		t.Run(downAfter, func(t *testing.T) {
 			compare(t, func(s *site) {
 				master := s.server()
