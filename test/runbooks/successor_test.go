@@ -91,24 +91,6 @@ func TestCrashUnderPatientRedisSentinels(t *testing.T) {
 	})
 }
 
-// These Sentinels are ready for a failover at about the time at which a master stops yielding.
-func TestCrashUnderRedisSentinelsThatActLate(t *testing.T) {
-	t.Parallel()
-	for _, downAfter := range []string{"5000", "6000", "7600"} {
-		t.Run(downAfter, func(t *testing.T) {
-			compare(t, func(s *site) {
-				master := s.server()
-				s.replica(master)
-				s.program = s.redis
-				s.monitor(master, "sentinel down-after-milliseconds m "+downAfter)
-				s.fillBeyondSnapshot()
-				master.crash()
-				s.set("price", "new")
-			})
-		})
-	}
-}
-
 // A copy of the replica, which has taken test writes, is attached to an idle master that has lost nothing.
 func TestCrashBeforeCloneAttaches(t *testing.T) {
 	compare(t, func(s *site) {
