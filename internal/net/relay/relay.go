@@ -24,7 +24,10 @@ type Relay struct {
 const acceptPause = 100 * time.Millisecond
 
 // Serve relays the clients of a TCP listener until it is closed. A connection lasts until both sides have ended it.
-func (r Relay) Serve(listener net.Listener) {
+func (r Relay) Serve(listener net.Listener) { Accept(listener, r.Connect) }
+
+// Accept calls serve for each client of a listener, on a goroutine of its own, until the listener is closed.
+func Accept(listener net.Listener, serve func(client net.Conn)) {
 	for {
 		client, err := listener.Accept()
 		switch {
@@ -33,12 +36,13 @@ func (r Relay) Serve(listener net.Listener) {
 		case err != nil:
 			time.Sleep(acceptPause)
 		default:
-			go r.connect(client)
+			go serve(client)
 		}
 	}
 }
 
-func (r Relay) connect(client net.Conn) {
+// Connect relays one TCP client, and closes its connection.
+func (r Relay) Connect(client net.Conn) {
 	defer client.Close()
 	address := client.RemoteAddr().(*net.TCPAddr).AddrPort().Addr().Unmap()
 	server, err := r.Dial(address)
@@ -50,14 +54,16 @@ func (r Relay) connect(client net.Conn) {
 		if r.Hold != nil {
 			src = heldReader{src, func() { r.Hold(address, toServer) }}
 		}
-		_, _ = io.Copy(dst, src)            // an error ends the direction too
-		_ = dst.(*net.TCPConn).CloseWrite() // the other direction may still carry data
+		_, _ = io.Copy(dst, src)          // an error ends the direction too
+		_ = dst.(halfCloser).CloseWrite() // the other direction may still carry data
 	}
 	var copying sync.WaitGroup
 	copying.Go(func() { forward(server, client, true) })
 	forward(client, server, false)
 	copying.Wait()
 }
+
+type halfCloser interface{ CloseWrite() error }
 
 // heldReader calls hold before it returns the result of a read.
 type heldReader struct {

@@ -33,5 +33,6 @@ func firstDirectory(parent string, firstPort int) (int, error) {
 	case slices.Contains(found, firstPort):
 		return firstPort, nil
 	}
-	return 0, fmt.Errorf("%s holds several groups, with nodes on the ports %v; choose one with --port", parent, found)
+	return 0, fmt.Errorf("%s holds several groups, with nodes on the ports %v; choose one with --port, which is %d "+
+		"less than its first port", parent, found, nodeOffset)
 }

@@ -1,8 +1,11 @@
 // Package localgroup implements redis-server --local-group, which runs a Raft group of three nodes on this machine, for
 // trying out the durable mode.
 //
-//	client ──> port 6379 ──relay──> the leader among ports 6380, 6381 and 6382
+//	client ──> port 6379 ──relay──> raft-proxy-port of a node (6394 to 6396) ──> the leader (6391 to 6393)
 //
 // Each node is a child process, so that the user can kill it. A node that has exited is restarted after a moment, as a
-// service manager would do. The relay plays the part of a load balancer: its address works whichever node is down.
+// service manager would do. The relay plays the part of a load balancer: its address works whichever node is down. As
+// in a deployment, it is the nodes that find the leader.
+//
+// The command line is that of a server, and is passed on to the nodes. They alone decide whom to admit; see dialNode.
 package localgroup

@@ -2,7 +2,7 @@ package localgroup
 
 import (
 	"context"
-	"flag"
+	"errors"
 	"fmt"
 	"io"
 	"log"
@@ -11,64 +11,67 @@ import (
 	"os/signal"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"time"
 
-	"vermilion/internal/protocol/slottable"
+	"vermilion/internal/config"
+	"vermilion/internal/tools/remote"
 )
 
 const (
 	groupSize = 3
-	host      = "127.0.0.1"
+	loopback  = "127.0.0.1"
+	// nodeOffset is the distance from the group's port to that of its first node. It skips the ports from 6380 on,
+	// which other servers on the same machine tend to have.
+	nodeOffset = 12
 )
 
 // group is a set of nodes that this process supervises.
 type group struct {
-	name  string
-	args  []string // further options for its nodes
-	nodes []*node
-	out   *log.Logger // for messages to the user
+	*options
+	name       string
+	nodes      []*node
+	out        *log.Logger  // for messages to the user
+	lastLeader atomic.Int32 // the index of the node that was last seen leading
 }
 
-// Main runs a group until the process is interrupted, and returns the exit status. args are the arguments after
-// --local-group. The nodes run the same executable as this process.
+// Main runs a group until the process is interrupted, and returns the exit status. args are the arguments of the
+// server, without the program name and --local-group. The nodes run the same executable as this process.
 func Main(args []string, stdout, stderr io.Writer) int {
-	flags := flag.NewFlagSet("redis-server --local-group", flag.ContinueOnError)
-	flags.SetOutput(stderr)
-	port := flags.Int("port", 6379, "the `port` that leads to the leader; the nodes use the next three")
-	dir := flags.String("dir", "", "keep the data in this `directory` (default: a temporary one, deleted on exit)")
-	shards := flags.Int("shards", 0, "run a durable cluster of this `number` of groups, on the ports from --port on")
-	if err := flags.Parse(args); err != nil {
-		return 1
+	o, err := parseOptions(args)
+	if err == nil {
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+		defer stop()
+		err = run(ctx, o, log.New(stdout, "", log.Ltime))
 	}
-	if flags.NArg() != 0 || *port <= 0 || *shards < 0 || *shards > slottable.MaxShards {
-		flags.Usage()
-		return 1
+	if err == nil {
+		return 0
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
-	defer stop()
-	if err := run(ctx, *port, *shards, *dir, log.New(stdout, "", log.Ltime)); err != nil {
+	if invalid, ok := errors.AsType[*config.FileError](err); ok {
+		fmt.Fprint(stderr, invalid.Report())
+	} else {
 		fmt.Fprintf(stderr, "Can't run the group: %v\n", err)
-		return 1
 	}
-	return 0
+	return 1
 }
 
 // run runs a group, or a cluster if there are shards, until ctx is canceled or a node cannot start. No node is running
 // when it returns.
-func run(ctx context.Context, port, shards int, dir string, out *log.Logger) (err error) {
+func run(ctx context.Context, o *options, out *log.Logger) (err error) {
+	dir := o.dir
 	if dir == "" {
 		dir, err = os.MkdirTemp("", "vermilion-group-")
 		if err != nil {
-			return err
+			return fmt.Errorf("%w; name a directory with --dir", err)
 		}
 		defer os.RemoveAll(dir) //nolint:errcheck // at worst, a temporary directory remains
 		out.Printf("Data and logs are in %s, which is deleted on exit. Use --dir to keep them.", dir)
 	}
-	if shards == 0 {
-		err = runGroup(ctx, port, dir, out)
+	if o.shards == 0 {
+		err = runGroup(ctx, o, dir, out)
 	} else {
-		err = runCluster(ctx, port, shards, dir, out)
+		err = runCluster(ctx, o, dir, out)
 	}
 	if err == nil {
 		out.Print("All nodes have stopped.")
@@ -76,25 +79,30 @@ func run(ctx context.Context, port, shards int, dir string, out *log.Logger) (er
 	return err
 }
 
-func runGroup(ctx context.Context, port int, dir string, out *log.Logger) error {
-	listener, err := net.Listen("tcp", address(port))
+func runGroup(ctx context.Context, o *options, dir string, out *log.Logger) error {
+	port, firstPort := o.cfg.Port, o.cfg.Port+nodeOffset
+	listeners, err := listen(o.cfg.Bind, port)
 	if err != nil {
-		return fmt.Errorf("%w; choose another port with --port", err)
+		return fmt.Errorf("%w; check --port and --bind", err)
 	}
-	defer listener.Close()
-	first, err := firstDirectory(dir, port+1)
+	defer closeAll(listeners)
+	first, err := firstDirectory(dir, firstPort)
 	if err != nil {
 		return err
 	}
-	if first != port+1 {
+	if first != firstPort {
 		out.Printf("Continuing the group in %s on other ports. Its directories keep their names.", dir)
 	}
-	g := &group{name: "local", out: out}
+	g := &group{options: o, name: "local", out: out}
 	for i := range groupSize {
-		g.nodes = append(g.nodes, newNode(port+1+i, dir, first+i))
+		n := newNode(firstPort+i, dir, first+i)
+		n.proxyPort = n.port + groupSize
+		g.nodes = append(g.nodes, n)
 	}
 	return superviseAll(ctx, []*group{g}, func(ctx context.Context) error {
-		go g.relayAll(ctx, listener)
+		for _, listener := range listeners {
+			go g.relayAll(ctx, listener)
+		}
 		g.announceLeaders(ctx, func() {
 			out.Printf("The group is ready: redis-cli -p %d always reaches its leader. Stop it with Ctrl-C.", port)
 		})
@@ -124,7 +132,7 @@ func superviseAll(ctx context.Context, groups []*group, serve func(ctx context.C
 	return <-results // the first to end has stopped the others
 }
 
-func address(port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
+func address(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }
 
 // announceLeaders tells the user about each new leader, until ctx is canceled. It calls ready before the first.
 func (g *group) announceLeaders(ctx context.Context, ready func()) {
@@ -148,13 +156,36 @@ func (g *group) announceLeaders(ctx context.Context, ready func()) {
 // pollInterval is the time between two searches for the leader.
 const pollInterval = 50 * time.Millisecond
 
+// patience is the time without a leader after which the user is told why.
+const patience = 10 * time.Second
+
 // awaitLeader waits until a node serves clients as the leader, and returns it. It returns nil if ctx is canceled.
 func (g *group) awaitLeader(ctx context.Context) *node {
+	began, explained := time.Now(), false
 	for ; ctx.Err() == nil; sleep(ctx, pollInterval) {
-		for _, n := range g.nodes {
-			if n.isLeader() {
+		var refusal error
+		for i, n := range g.nodes {
+			info, err := g.raftInfo(n)
+			if info.ServesAsLeader() {
+				g.lastLeader.Store(int32(i))
 				return n
 			}
+			if _, ok := errors.AsType[remote.ReplyError](err); ok {
+				refusal = err
+			}
+		}
+		switch {
+		case explained:
+		case refusal != nil:
+			explained = true
+			g.out.Printf("The nodes do not tell which of them leads: %v. They are asked with masteruser and "+
+				"masterauth, or else with requirepass. Clients are not affected.", refusal)
+		case time.Since(began) > patience:
+			explained = true
+			g.out.Printf("There is no leader yet. The log of the first node ends with:\n%s", g.nodes[0].logTail())
+		}
+		if refusal != nil {
+			sleep(ctx, restartDelay) // each failed login is logged
 		}
 	}
 	return nil

@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -21,9 +22,10 @@ import (
 
 // node is a server of the group.
 type node struct {
-	port int
-	dir  string
-	pid  atomic.Int64 // of the latest process
+	port      int
+	proxyPort int // 0 in a cluster
+	dir       string
+	pid       atomic.Int64 // of the latest process
 }
 
 func newNode(port int, parentDir string, dirNumber int) *node {
@@ -80,15 +82,8 @@ func (g *group) start(ctx context.Context, n *node) (*exec.Cmd, error) {
 		return nil, err
 	}
 	defer logFile.Close() //nolint:errcheck // the node writes through its own descriptor
-	var addresses []string
-	for _, member := range g.nodes {
-		addresses = append(addresses, address(member.port))
-	}
-	cmd := exec.CommandContext(ctx, program, "--bind", host, "--port", strconv.Itoa(n.port), "--save", "",
-		"--raft-group", g.name, "--raft-nodes", strings.Join(addresses, " "))
+	cmd := exec.CommandContext(ctx, program, g.arguments(n)...)
 	cmd.Args[0] = os.Args[0] // for the process title
-	cmd.Args = append(cmd.Args, g.args...)
-	cmd.Dir = n.dir
 	cmd.Stdout = logFile
 	cmd.Stderr = logFile
 	cmd.Env = append(os.Environ(), nodeVariable+"=1")
@@ -100,6 +95,22 @@ func (g *group) start(ctx context.Context, n *node) (*exec.Cmd, error) {
 	}
 	n.pid.Store(int64(cmd.Process.Pid))
 	return cmd, nil
+}
+
+// arguments returns the command line of a node. Its own settings come last, so that they override the shared ones.
+func (g *group) arguments(n *node) []string {
+	var addresses []string
+	for _, member := range g.nodes {
+		addresses = append(addresses, address(g.host(), member.port))
+	}
+	mode := []string{"--raft-proxy-port", strconv.Itoa(n.proxyPort)}
+	if g.shards != 0 {
+		mode = []string{"--raft-cluster", "local"}
+	}
+	return slices.Concat(g.shared, mode, []string{
+		"--dir", n.dir, "--port", strconv.Itoa(n.port),
+		"--raft-group", g.name, "--raft-nodes", strings.Join(addresses, " "),
+	})
 }
 
 // nodeVariable is set in the environment of the nodes.
@@ -128,18 +139,27 @@ func (n *node) logTail() string {
 	return strings.Join(lines[max(0, len(lines)-count):], "\n")
 }
 
-// isLeader reports whether the node serves clients as the leader.
-func (n *node) isLeader() bool { return n.raftInfo().ServesAsLeader() }
-
-// raftInfo returns the node's INFO raft, which is empty if it does not answer.
-func (n *node) raftInfo() remote.Fields {
-	const timeout = time.Second // the user may have suspended the process
-	conn, err := net.DialTimeout("tcp", address(n.port), timeout)
+// connect opens a connection to the node on a port, and logs in. timeout limits each step, unless it is 0.
+func (o *options) connect(port int, timeout time.Duration) (*remote.Conn, error) {
+	raw, err := net.DialTimeout("tcp", address(loopback, port), timeout)
 	if err != nil {
-		return nil
+		return nil, err
+	}
+	conn := remote.NewConn(raw)
+	conn.Timeout = timeout
+	if err := conn.Login(o.credentials()); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	return conn, nil
+}
+
+// raftInfo returns a node's INFO raft.
+func (o *options) raftInfo(n *node) (remote.Fields, error) {
+	conn, err := o.connect(n.port, time.Second) // the user may have suspended the process
+	if err != nil {
+		return nil, err
 	}
 	defer conn.Close()
-	conn.SetDeadline(time.Now().Add(timeout))
-	info, _ := remote.NewConn(conn).RaftInfo()
-	return info
+	return conn.RaftInfo()
 }

@@ -25,6 +25,9 @@ type localGroup struct {
 	output  string // path of the file with its output
 }
 
+// A local group uses localGroupPorts ports from --port on. That of its first node is at firstNodeOffset.
+const firstNodeOffset, localGroupPorts = 12, 18
+
 // consecutivePorts returns the first of n free ports.
 func consecutivePorts(t *testing.T, n int) int {
 	t.Helper()
@@ -120,7 +123,7 @@ func (g *localGroup) wantNothingLeft(t *testing.T, exitCode int) {
 
 // A write survives the leader, which comes back.
 func TestLocalGroup(t *testing.T) {
-	g := startLocalGroup(t, consecutivePorts(t, 4))
+	g := startLocalGroup(t, consecutivePorts(t, localGroupPorts))
 	t.Parallel() // only now, so that no other test takes a port in between
 	g.awaitReply(t, "OK", "SET", "k", "v")
 	if err := syscall.Kill(g.awaitNumbers(t, "kill -9", 1)[0], syscall.SIGKILL); err != nil {
@@ -135,7 +138,7 @@ func TestLocalGroup(t *testing.T) {
 
 // The nodes end with their supervisor, and the group continues on other ports, some of which its nodes had before.
 func TestLocalGroupMovesAfterAKill(t *testing.T) {
-	port, dir := consecutivePorts(t, 5), t.TempDir()
+	port, dir := consecutivePorts(t, localGroupPorts+1), t.TempDir()
 	g := startLocalGroup(t, port, "--dir", dir)
 	g.awaitReply(t, "OK", "SET", "k", "v")
 	oracle.Eventually(t, "all nodes have the data", func() bool { return len(matches(dir, "*/raft/snapshot-*")) >= 3 })
@@ -152,9 +155,53 @@ func TestLocalGroupMovesAfterAKill(t *testing.T) {
 	startLocalGroup(t, port+1, "--dir", dir).awaitReply(t, "v", "GET", "k")
 }
 
+// otherAddress returns an address of this machine that the server takes for that of another host.
+func otherAddress(t *testing.T) string {
+	t.Helper()
+	addresses, _ := net.InterfaceAddrs()
+	for _, address := range addresses {
+		if ip := address.(*net.IPNet).IP; ip.To4() != nil && !ip.IsLoopback() {
+			return ip.String()
+		}
+	}
+	t.Skip("this machine has only loopback addresses")
+	return ""
+}
+
+// The relay must not make a client on another host look like a local one.
+func TestLocalGroupFromAnotherHost(t *testing.T) {
+	other := otherAddress(t)
+	g := startLocalGroup(t, consecutivePorts(t, localGroupPorts), "--bind", "0.0.0.0", "--requirepass", "x",
+		"--enable-debug-command", "local")
+	t.Parallel() // only now, so that no other test takes a port in between
+	leader := g.awaitNumbers(t, "kill -9", 1)[0]
+	want := func(host, line, text string) {
+		t.Helper()
+		args := append([]string{"-h", host, "-p", strconv.Itoa(g.port)}, strings.Fields(line)...)
+		oracle.Eventually(t, fmt.Sprintf("%s on %s returns %s", line, host, text), func() bool {
+			out, _ := oracle.ToolCommand(t, "redis-cli", args...).CombinedOutput()
+			return strings.Contains(string(out), text)
+		})
+	}
+	want(other, "GET k", "NOAUTH")
+	want(other, "-a x SET k value", "OK")
+	want(other, "-a x DEBUG SLEEP 0", "DEBUG command not allowed")
+	want("127.0.0.1", "-a x DEBUG SLEEP 0", "OK")
+
+	want(other, "-a x ACL SETUSER default resetpass >y", "OK") // the supervisor cannot ask the nodes any more
+	if err := syscall.Kill(leader, syscall.SIGKILL); err != nil {
+		t.Fatal(err)
+	}
+	want(other, "-a y GET k", "value")
+
+	want(other, "-a y ACL SETUSER default nopass", "OK")
+	want(other, "GET k", "DENIED")
+	want("127.0.0.1", "GET k", "value")
+}
+
 func TestLocalGroupWithPortInUse(t *testing.T) {
-	port := consecutivePorts(t, 4)
-	occupant, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+2))
+	port := consecutivePorts(t, localGroupPorts)
+	occupant, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", port+firstNodeOffset+1))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -168,11 +215,12 @@ func TestLocalGroupWithPortInUse(t *testing.T) {
 func TestLocalCluster(t *testing.T) {
 	port, dir := consecutivePorts(t, 24), t.TempDir()
 	cli := func(port int, args ...string) string {
-		out, _ := oracle.ToolCommand(t, "redis-cli", append([]string{"-c", "-p", strconv.Itoa(port)}, args...)...).Output()
+		login := []string{"-c", "-a", "x", "-p", strconv.Itoa(port)}
+		out, _ := oracle.ToolCommand(t, "redis-cli", append(login, args...)...).Output()
 		return strings.TrimSpace(string(out))
 	}
 	for _, first := range []int{port, port + 6, port + 12, port + 18} {
-		g := startLocalGroup(t, first, "--shards", "2", "--dir", dir)
+		g := startLocalGroup(t, first, "--shards", "2", "--dir", dir, "--requirepass", "x")
 		g.awaitNumbers(t, "redis-cli -c -p", 1)
 		for _, key := range []string{"a", "b"} { // they are on different shards
 			oracle.Eventually(t, "the key has its first value", func() bool {

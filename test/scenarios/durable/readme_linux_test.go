@@ -19,7 +19,7 @@ import (
 // which collide in README also collide here.
 const (
 	defaultPort = 6379
-	lastPort    = 6399
+	lastPort    = 6409
 )
 
 var (
