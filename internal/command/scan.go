@@ -136,7 +136,7 @@ func (c *Ctx) scanElements(lookupFn func() (found, ok bool), replyBatch func() i
 		return
 	}
 	mark, replied := c.Mark(), 0
-	c.scanned.page = table.Page{Cursor: cursor, Remaining: c.scanned.count}
+	c.scanned.page = table.Page{Cursor: cursor, Remaining: c.scanned.count, Reserved: c.W.Space().ReservedCursorBits()}
 	for more := true; more; more = c.scanned.page.More() {
 		replied += replyBatch()
 	}

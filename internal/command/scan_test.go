@@ -86,7 +86,15 @@ func TestScan(t *testing.T) {
 
 // Many programs parse a cursor as a signed 32-bit integer.
 func TestCursorsFitInt32(t *testing.T) {
-	r := newRunner(t)
+	t.Run("single server", func(t *testing.T) { testCursorsFitInt32(t, newRunner(t)) })
+	t.Run("leader", func(t *testing.T) {
+		r := newRunner(t)
+		r.c.W.Space().TagCursorsWithTerm(127)
+		testCursorsFitInt32(t, r)
+	})
+}
+
+func testCursorsFitInt32(t *testing.T, r *runner) {
 	for i := range 600 {
 		name := fmt.Sprint("name:", i)
 		r.do("SET", name, "v")

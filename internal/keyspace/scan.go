@@ -25,7 +25,9 @@ func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry
 	}
 	partitionBits := db.s.partitionBits()
 	i := int(cursor & db.s.mask)
-	page := table.Page{Cursor: cursor >> partitionBits, Remaining: count, Reserved: partitionBits}
+	page := table.Page{
+		Cursor: cursor >> partitionBits, Remaining: count, Reserved: partitionBits + db.s.ReservedCursorBits(),
+	}
 	for {
 		prev := i
 		i = db.lockNextNonEmpty(w, i)

@@ -79,7 +79,7 @@ func (db *DB) scanWithOverrides(w *Worker, cursor uint64, count int, visit func(
 	}
 	partitionBits := db.s.partitionBits()
 	partition := int(cursor & db.s.mask)
-	page := table.Page{Cursor: cursor >> partitionBits, Reserved: partitionBits}
+	page := table.Page{Cursor: cursor >> partitionBits, Reserved: partitionBits + db.s.ReservedCursorBits()}
 	skips := 0
 	for partition < len(db.partitions) {
 		page.Remaining, page.Full = count, false

@@ -27,7 +27,12 @@ func TestScanCursorFitsInt32(t *testing.T) {
 		stripes int
 		cluster bool
 		prefix  string
-	}{{1, false, "k"}, {8, false, "k"}, {maxStripes, false, "k"}, {4, true, "k"}, {4, true, "{one slot}"}} {
+		leads   bool // a Raft group
+	}{
+		{1, false, "k", false}, {8, false, "k", false}, {maxStripes, false, "k", false},
+		{4, true, "k", false}, {4, true, "{one slot}", false},
+		{1, false, "k", true}, {maxStripes, false, "k", true}, {4, true, "k", true}, {4, true, "{one slot}", true},
+	} {
 		t.Run(fmt.Sprint(test), func(t *testing.T) {
 			s, err := New(Options{
 				Databases: 1, Stripes: test.stripes, Cluster: test.cluster, Config: config.Defaults(),
@@ -36,6 +41,9 @@ func TestScanCursorFitsInt32(t *testing.T) {
 				t.Fatal(err)
 			}
 			defer release(t, s)
+			if test.leads {
+				s.TagCursorsWithTerm(127)
+			}
 			w, db := s.NewWorker(), s.DB(0)
 			fillVolatile(s, w, test.prefix, keys, func(int) int64 { return NoExpiry })
 			w.Enter()
@@ -47,7 +55,7 @@ func TestScanCursorFitsInt32(t *testing.T) {
 						seen[string(e.Key())] = true
 						visits++
 					})
-					if cursor > math.MaxInt32 {
+					if s.EncodeCursor(cursor) > math.MaxInt32 {
 						t.Fatalf("COUNT %d: cursor %d", count, cursor)
 					}
 				}

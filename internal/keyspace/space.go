@@ -45,8 +45,8 @@ type Space struct {
 	overrideOrder   []uint64 // the keys of overrides, sorted by scanPosition
 	overrideVersion int64
 
-	cursorTag     uint64 // see RenewCursorTag
-	restartsScans bool   // see RestartStaleScans
+	cursorTag     cursorTag
+	restartsScans bool // see RestartStaleScans
 
 	heldWords        int                       // number of words that the bitset Worker.held needs for all stripes
 	gateMu           simtime.Mutex             // held by the worker that holds the gate exclusively or runs a survey

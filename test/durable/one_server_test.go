@@ -16,17 +16,20 @@ import (
 // A scan is an iteration in progress.
 type scan struct {
 	command, cursor string
+	count           int
 	seen            map[string]bool
 }
 
-func (s *scan) request() []string { return strings.Fields(s.command + " " + s.cursor + " COUNT 300") }
+func (s *scan) request() []string {
+	return append(strings.Fields(s.command), s.cursor, "COUNT", strconv.Itoa(s.count))
+}
 
 func (s *scan) step(t *testing.T, g *grouptest.Group) {
 	t.Helper()
 	reply := g.Must(t, s.request()...)
 	s.cursor = string(reply.Elems[0].Text)
-	if _, err := strconv.ParseUint(s.cursor, 10, 53); err != nil {
-		t.Fatalf("%s: a double cannot hold the cursor: %v", s.command, err)
+	if _, err := strconv.ParseInt(s.cursor, 10, 32); err != nil {
+		t.Fatalf("%s: a 32-bit integer cannot hold the cursor: %v", s.command, err)
 	}
 	for _, e := range reply.Elems[1].Elems {
 		if name := string(e.Text); strings.HasPrefix(name, "item") {
@@ -35,16 +38,40 @@ func (s *scan) step(t *testing.T, g *grouptest.Group) {
 	}
 }
 
-func TestScanAcrossLeaders(t *testing.T) {
-	withGroup(t, grouptest.Options{}, func(t *testing.T, g *grouptest.Group) {
-		const items = 600
-		g.Must(t, "EVAL", `for i = 1, tonumber(ARGV[1]) do
+var scanCommands = []string{"SCAN", "HSCAN hash", "SSCAN set", "ZSCAN zset"}
+
+// addItems gives each of scanCommands n items to find.
+func addItems(t *testing.T, g *grouptest.Group, n int) {
+	t.Helper()
+	g.Must(t, "EVAL", `for i = 1, tonumber(ARGV[1]) do
 		local name = 'item' .. i
 		redis.call('SET', name, 1)
 		redis.call('HSET', 'hash', name, 1)
 		redis.call('SADD', 'set', name)
 		redis.call('ZADD', 'zset', 1, name)
-	end`, "0", strconv.Itoa(items))
+	end`, "0", strconv.Itoa(n))
+}
+
+func TestCursorsFitInt32(t *testing.T) {
+	withGroup(t, grouptest.Options{}, func(t *testing.T, g *grouptest.Group) {
+		const items = 2000
+		addItems(t, g, items)
+		for _, command := range scanCommands {
+			s := &scan{command, "0", 50, map[string]bool{}}
+			for s.step(t, g); s.cursor != "0"; {
+				s.step(t, g)
+			}
+			if len(s.seen) != items {
+				t.Errorf("%s returns %d of %d items", command, len(s.seen), items)
+			}
+		}
+	})
+}
+
+func TestScanAcrossLeaders(t *testing.T) {
+	withGroup(t, grouptest.Options{}, func(t *testing.T, g *grouptest.Group) {
+		const items = 600
+		addItems(t, g, items)
 		for name, change := range map[string]func(leader *grouptest.Node){
 			"transfer": func(leader *grouptest.Node) { g.Transfer(t, g.Others(leader)[0]) },
 			"restart": func(leader *grouptest.Node) {
@@ -53,8 +80,8 @@ func TestScanAcrossLeaders(t *testing.T) {
 			},
 		} {
 			var scans []*scan
-			for _, command := range []string{"SCAN", "HSCAN hash", "SSCAN set", "ZSCAN zset"} {
-				s := &scan{command, "0", map[string]bool{}}
+			for _, command := range scanCommands {
+				s := &scan{command, "0", 300, map[string]bool{}}
 				s.step(t, g)
 				scans = append(scans, s)
 			}
@@ -74,6 +101,30 @@ func TestScanAcrossLeaders(t *testing.T) {
 				}
 				if len(s.seen) != items {
 					t.Errorf("%s across a %s returns %d of %d items", s.command, name, len(s.seen), items)
+				}
+			}
+		}
+	})
+}
+
+func TestRefusalSuggestsAProxyPort(t *testing.T) {
+	withGroup(t, grouptest.Options{}, func(t *testing.T, g *grouptest.Group) {
+		follower := g.Others(g.AwaitHealthy(t))[0]
+		if reply := replyOf(follower, "SET k v"); !strings.Contains(reply, "set raft-proxy-port") {
+			t.Errorf("SET on a follower: %s", reply)
+		}
+	})
+}
+
+// Programs that depend on durability look for an AOF in INFO.
+func TestInfoReportsTheLog(t *testing.T) {
+	withGroup(t, grouptest.Options{}, func(t *testing.T, g *grouptest.Group) {
+		g.Must(t, "SET", "k", "v")
+		for _, n := range g.Nodes {
+			info := replyOf(n, "INFO persistence")
+			for _, field := range []string{"aof_enabled:1", "aof_last_write_status:ok", "aof_current_size:"} {
+				if !strings.Contains(info, field) {
+					t.Errorf("INFO of %s lacks %s: %s", n.Addr, field, info)
 				}
 			}
 		}

@@ -3,6 +3,7 @@ package groupnodes
 import (
 	"io/fs"
 	"path"
+	"strings"
 	"testing"
 	"time"
 
@@ -15,9 +16,11 @@ import (
 func TestFollowerRefusals(t *testing.T) {
 	withGroup(t, "", func(t *testing.T, g *grouptest.Group) {
 		leader, follower := roles(t, g)
+		_, proxyPort, _ := strings.Cut(follower.ProxyAddr, ":")
+		where := " This node is a follower, and the leader is " + leader.Addr + ". Port " + proxyPort + " of this node"
 		for commands, refusal := range map[string]string{
-			"SET k new":                  "^-READONLY You can't write against a read only replica.",
-			"GET k":                      "^-READONLY This node is a follower, and the leader is " + leader.Addr,
+			"SET k new":                  "^-READONLY You can't write against a read only replica." + where,
+			"GET k":                      "^-READONLY" + where,
 			"READONLY;SET k new":         "^-READONLY You can't write against a read only replica.",
 			"REPLICAOF NO ONE":           "^-ERR REPLICAOF is not allowed in a Raft group",
 			"DEBUG POPULATE 1000":        "^-ERR This DEBUG subcommand is not allowed in a Raft group",

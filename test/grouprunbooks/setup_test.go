@@ -100,7 +100,7 @@ var setupRunbooks = []runbook{{
 	),
 	remedy:      returnToGroup,
 	beginsAgain: true,
-	goal: allOf(wantOnAll("a", "aof_enabled:1", "INFO persistence"), func(s *site) error {
+	goal: allOf(wantOnAll("a", "yes", "CONFIG GET appendonly"), func(s *site) error {
 		if s.machine("a").info()["raft_role"] != "" {
 			return errors.New("a is still in the group")
 		}

@@ -142,7 +142,11 @@ func (o *Observer) infoClients(i *infotext.Writer) {
 }
 
 func (o *Observer) infoPersistence(i *infotext.Writer) {
-	o.persist.InfoPersistence(i, o.census.changes)
+	log := o.persist.AOFState()
+	if o.group != nil {
+		log = o.group.LogState()
+	}
+	o.persist.InfoPersistence(i, o.census.changes, log)
 }
 
 func (o *Observer) infoReplication(i *infotext.Writer) {

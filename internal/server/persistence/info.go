@@ -8,9 +8,25 @@ import (
 	"vermilion/internal/persist/aof"
 )
 
+// LogState describes the log to which a server appends its writes.
+type LogState struct {
+	aof.Stats
+	Enabled bool
+	Failed  bool // the last write to the disk has failed
+}
+
+// AOFState returns the state of the AOF.
+func (p *Persistence) AOFState() LogState {
+	state := LogState{Enabled: p.AOF.Enabled(), Failed: p.AOF.diskError() != nil}
+	if state.Enabled && p.AOF.Log != nil {
+		state.Stats = p.AOF.Log.Stats()
+	}
+	return state
+}
+
 // InfoPersistence writes the Persistence section of INFO. changes is the number of changes to the dataset since
-// startup.
-func (p *Persistence) InfoPersistence(i *infotext.Writer, changes int64) {
+// startup. log is reported as the AOF, because programs know no other fields by which to judge durability.
+func (p *Persistence) InfoPersistence(i *infotext.Writer, changes int64, log LogState) {
 	state := p.Load.Load()
 	i.Num("loading", infotext.Flag(state != nil && !state.Async))
 	processed := int64(0)
@@ -43,13 +59,13 @@ func (p *Persistence) InfoPersistence(i *infotext.Writer, changes int64) {
 	i.Num("rdb_last_cow_size", p.lastCopied)
 	i.Num("rdb_last_load_keys_expired", p.loaded.Expired)
 	i.Num("rdb_last_load_keys_loaded", p.loaded.Keys)
-	p.infoAOF(i)
+	p.infoAOF(i, log)
 	if p.backup.phase != backupIdle { // Redis 8.8 does not have this field, so it is shown only while there is a backup
 		i.Num("backup_in_progress", infotext.Flag(p.backup.active()))
 	}
 	i.Nums(0, "aof_last_cow_size", "module_fork_in_progress", "module_fork_last_cow_size")
-	if p.AOF.Enabled() {
-		p.infoAOFFiles(i)
+	if log.Enabled {
+		infoAOFFiles(i, log.Stats)
 	}
 	if state != nil {
 		infoLoading(i, state)
@@ -57,13 +73,13 @@ func (p *Persistence) InfoPersistence(i *infotext.Writer, changes int64) {
 }
 
 // infoAOF writes the AOF fields that are always present.
-func (p *Persistence) infoAOF(i *infotext.Writer) {
+func (p *Persistence) infoAOF(i *infotext.Writer, log LogState) {
 	a := &p.AOF
 	seconds := int64(-1)
 	if a.Rewriting != nil {
 		seconds = a.Rewriting.seconds()
 	}
-	i.Num("aof_enabled", infotext.Flag(a.Enabled()))
+	i.Num("aof_enabled", infotext.Flag(log.Enabled))
 	i.Num("aof_rewrite_in_progress", infotext.Flag(a.Rewriting != nil))
 	i.Num("aof_rewrite_scheduled", infotext.Flag(p.Queued(forRewrite)))
 	i.Num("aof_last_rewrite_time_sec", a.lastSecs)
@@ -71,16 +87,11 @@ func (p *Persistence) infoAOF(i *infotext.Writer) {
 	i.Word("aof_last_bgrewrite_status", infotext.OkOrErr(!a.Failed))
 	i.Num("aof_rewrites", a.rewrites)
 	i.Num("aof_rewrites_consecutive_failures", a.failures)
-	i.Word("aof_last_write_status", infotext.OkOrErr(a.diskError() == nil))
+	i.Word("aof_last_write_status", infotext.OkOrErr(!log.Failed))
 }
 
-// infoAOFFiles writes the AOF fields that are present only while appendonly is yes.
-func (p *Persistence) infoAOFFiles(i *infotext.Writer) {
-	a := &p.AOF
-	var s aof.Stats
-	if a.Log != nil {
-		s = a.Log.Stats()
-	}
+// infoAOFFiles writes the AOF fields that are present only while aof_enabled is 1.
+func infoAOFFiles(i *infotext.Writer, s aof.Stats) {
 	i.Num("aof_current_size", s.CurrentSize)
 	i.Num("aof_base_size", s.RewriteBase)
 	i.Num("aof_pending_rewrite", 0)

@@ -27,7 +27,7 @@ type Page struct {
 
 // CursorBits is the width of the cursors that clients get. Many programs parse a cursor as a signed 32-bit integer,
 // which works with Redis because its cursors are bucket numbers and therefore small. A cursor exceeds this width only
-// if the table's bucket numbers need more bits, or in a Raft group, whose nodes add a tag.
+// if the table's bucket numbers need more bits than Page.Reserved leaves, or if the caller adds more than it reserves.
 const CursorBits = 31
 
 // More reports whether the page needs another call of Table.Page.

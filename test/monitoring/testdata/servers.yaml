@@ -202,6 +202,9 @@ tests:
       - {series: 'redis_aof_last_write_status{job="shop",instance="b"}', values: 1x4 0x5}
       - {series: 'redis_aof_last_bgrewrite_status{job="shop",instance="c"}', values: 1x4 0x5}
       - {series: 'redis_rdb_last_bgsave_status{job="shop",instance="d"}', values: 1x4 0x5}
+      # The Raft log has an alert of its own.
+      - {series: 'redis_aof_last_write_status{job="shop",instance="e"}', values: 1x4 0x5}
+      - {series: 'vermilion_raft_log_write_status{job="shop",instance="e"}', values: 1x4 0x5}
     alert_rule_test:
       - {alertname: VermilionSaveFailed, eval_time: 5m, exp_alerts: []}
       - alertname: VermilionSaveFailed

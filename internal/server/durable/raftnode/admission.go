@@ -32,11 +32,22 @@ func (g *Group) Refuse(s *engine.Session, needs engine.DataAccess) string {
 		return engine.ErrLoading
 	case s.Settings.Redirectable:
 		return "REDIRECT " + clientAddress(state.Leader)
-	case needs == engine.WritesData:
-		return "READONLY You can't write against a read only replica."
+	case needs == engine.WritesData: // some clients look for Redis's whole sentence
+		return "READONLY You can't write against a read only replica. " + g.directions(state.Leader)
 	}
-	return "READONLY This node is a follower, and the leader is " + clientAddress(state.Leader) + ". " +
-		"To read data that may be stale, send READONLY first."
+	return "READONLY " + g.directions(state.Leader) + " To read data that may be stale, send READONLY first."
+}
+
+// directions tells a client of a follower where to go.
+func (g *Group) directions(leader string) string {
+	text := "This node is a follower, and the leader is " + clientAddress(leader) + "."
+	switch {
+	case g.cfg.RaftProxyPort != 0:
+		return fmt.Sprintf("%s Port %d of this node always leads to the leader.", text, g.cfg.RaftProxyPort)
+	case g.cfg.RaftCluster == "":
+		return text + " For a port that always leads to the leader, set raft-proxy-port."
+	}
+	return text
 }
 
 // IsChangingRole implements engine.Group.

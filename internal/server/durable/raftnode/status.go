@@ -13,6 +13,7 @@ import (
 	"vermilion/internal/protocol/raftgroup"
 	"vermilion/internal/server/durable/discovery"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/persistence"
 )
 
 // The functions in this file read Group.Status instead of locking the node, which may be waiting for its disk.
@@ -126,19 +127,26 @@ func (g *Group) raftStatus(_ *engine.Session, c *command.Ctx) {
 	}
 }
 
+// LogState describes the Raft log in the terms of an AOF.
+func (g *Group) LogState() persistence.LogState {
+	state := persistence.LogState{Enabled: true, Failed: g.diskError.Load() != nil}
+	if m := g.member.Load(); m != nil {
+		state.CurrentSize = m.wal.Size()
+	}
+	return state
+}
+
 // Info writes the Raft section of INFO.
 func (g *Group) Info(i *infotext.Writer) {
 	s := g.Status()
-	var voters, reachable, learners, maxLag, logBytes int64
+	var voters, reachable, learners, maxLag int64
 	for _, m := range s.Members {
 		voters += infotext.Flag(m.Voter)
 		reachable += infotext.Flag(m.Voter && m.Reachable)
 		learners += infotext.Flag(!m.Voter && m.ID != 0)
 		maxLag = max(maxLag, lagOf(s, &m))
 	}
-	if m := g.member.Load(); m != nil {
-		logBytes = m.wal.Size()
-	}
+	log := g.LogState()
 	i.Word("raft_group", g.cfg.RaftGroup)
 	i.Word("raft_copy", g.cfg.RaftCopy)
 	i.Word("raft_node_id", formatID(s.ID))
@@ -166,8 +174,8 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Num("raft_forked_logs", g.forkedLogs.Load())
 	i.Num("raft_unapplied_changes", g.unapplied.Load())
 	i.Num("raft_log_format", int64(s.Format))
-	i.Num("raft_log_bytes", logBytes)
-	i.Word("raft_log_write_status", infotext.OkOrErr(g.diskError.Load() == nil))
+	i.Num("raft_log_bytes", log.CurrentSize)
+	i.Word("raft_log_write_status", infotext.OkOrErr(!log.Failed))
 	g.verifier.Info(i)
 	i.Num("raft_stripe_max_size", g.stripeLimit.Load())
 	g.timings.info(i)

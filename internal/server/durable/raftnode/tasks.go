@@ -161,6 +161,9 @@ func (g *Group) lead(ctx context.Context, t *tenure, clock int64) {
 	g.changes.SetCommitted(t.offset)
 	g.leaderLog.current.Store(t)
 	g.indexes.RequireComplete()
+	if g.cfg.RaftCluster == "" { // in a cluster, a key can move to a leader that has the same term
+		g.space.TagCursorsWithTerm(t.term)
+	}
 	g.space.RestartStaleScans(true)
 	g.engine.Become(engine.Role{})
 	g.updateConditions()
@@ -200,6 +203,7 @@ func (g *Group) stopExecuting() (offset int64) {
 	g.engine.CloseGateBetweenScripts(w, g.ctx)
 	defer w.OpenAndLeave()
 	g.engine.Conditions.Set(engine.LogFull, false)
+	g.space.RenewCursorTag() // a later leader will reuse the tag of this term
 	g.space.RestartStaleScans(false)
 	g.becomeFollower()
 	g.engine.EndLeaseWait()

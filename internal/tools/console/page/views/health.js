@@ -80,6 +80,7 @@ const rules = [
 	{
 		bad: true,
 		find: (info) =>
+			!info.raft_group && // the Raft log has a check of its own
 			info.aof_last_write_status === 'err' && [
 				'The append-only file cannot be written.',
 				'Free up disk space. Writes are rejected until then.',
@@ -151,7 +152,6 @@ const rules = [
 		find: (info) =>
 			info.rdb_changes_since_last_save > 0 &&
 			info.aof_enabled === 0 &&
-			!info.raft_group &&
 			sinceSave(info) > 86400 && [
 				`Changes since the ${hasSaved(info) ? 'last save' : 'start'}, ${duration(sinceSave(info))} ago, would be lost in a crash.`,
 				'To keep the data, configure save or appendonly.',
