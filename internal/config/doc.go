@@ -32,6 +32,7 @@
 // against a real Redis server. The deliberate differences are:
 //
 //   - io-threads is the number of event loops. Its default is chosen at startup; see AutoIoThreads.
+//   - The report of an error tells an option from a line of a file, and suggests a name for a mistyped one.
 //   - An include cycle is an error, whereas Redis crashes.
 //   - CONFIG REWRITE appends lines in table order, whereas Redis's order is unspecified.
 //   - Parameters for features that do not exist here (jemalloc, rehashing) are accepted and have no effect.

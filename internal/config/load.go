@@ -28,6 +28,9 @@ type FileError struct {
 	Line   int    // 1-based; 0 if the error concerns no particular line
 	Text   string // the line
 	Reason string
+
+	IsOption   bool   // the line was made from an option on the command line
+	Suggestion string // the known name that the line's first word resembles, if that is unknown
 }
 
 // Error returns the line and the reason.
@@ -38,14 +41,24 @@ func (e *FileError) Error() string {
 	return fmt.Sprintf("configuration line %d %q: %s", e.Line, e.Text, e.Reason)
 }
 
-// Report returns the message that redis-server writes to standard error before it exits with status 1.
+// Report returns the message that redis-server writes to standard error before it exits with status 1. Scripts look for
+// Redis's heading, quoted line and reason, so an option has them too.
 func (e *FileError) Report() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "\n*** FATAL CONFIG FILE ERROR (Redis %s) ***\n", RedisVersion)
-	if e.Line != 0 {
+	dashes := ""
+	switch {
+	case e.IsOption:
+		dashes = "--"
+		name, _, _ := strings.Cut(e.Text, " ")
+		fmt.Fprintf(&b, "Reading the command line, at the option --%s\n>>> '%s'\n", name, e.Text)
+	case e.Line != 0:
 		fmt.Fprintf(&b, "Reading the configuration file, at line %d\n>>> '%s'\n", e.Line, e.Text)
 	}
 	b.WriteString(e.Reason + "\n")
+	if e.Suggestion != "" {
+		fmt.Fprintf(&b, "Did you mean '%s%s'?\n", dashes, e.Suggestion)
+	}
 	return b.String()
 }
 
@@ -106,6 +119,7 @@ type loader struct {
 	// instead of appending to them.
 	includeEnded  bool
 	depth         int
+	firstOption   int             // the number of the first line that comes from the command line; 0 if there is none
 	explicitlySet map[*Param]bool // the parameters that a line has set
 }
 
@@ -135,7 +149,9 @@ func (l *loader) load(cl commandLine) error {
 			all.WriteString(dropAfterNUL(string(text)))
 		}
 	}
-	all.WriteString("\n" + cl.options)
+	all.WriteString("\n")
+	l.firstOption = strings.Count(all.String(), "\n") + 1
+	all.WriteString(cl.options)
 	l.c.overrides = all.String()[fileSize:]
 	return l.parse(all.String())
 }
@@ -211,7 +227,7 @@ func (l *loader) parse(text string) error {
 			if errors.As(err, &open) || errors.As(err, &nested) {
 				return err
 			}
-			return &FileError{i + 1, line, err.Error()}
+			return l.lineError(line, i+1, err)
 		}
 	}
 	l.includeEnded = true
@@ -220,6 +236,17 @@ func (l *loader) parse(text string) error {
 		l.applyValkeyDefaults()
 	}
 	return l.check()
+}
+
+// lineError describes the error in a line.
+func (l *loader) lineError(line string, number int, err error) *FileError {
+	e := &FileError{Line: number, Text: line, Reason: err.Error()}
+	e.IsOption = l.depth == 0 && l.firstOption != 0 && number >= l.firstOption
+	if errors.Is(err, errBadDirective) {
+		words, _ := words.Strings(line)
+		e.Suggestion = l.c.suggest(lower(words[0]), e.IsOption)
+	}
+	return e
 }
 
 // applyValkeyDefaults gives Valkey's defaults to the parameters that no line has set.
@@ -319,6 +346,8 @@ var obsolete = []string{
 	"events-per-io-thread",
 }
 
+const errBadDirective = reason("Bad directive or wrong number of arguments")
+
 // applyDirective applies or records a line that does not set a parameter.
 func (l *loader) applyDirective(d Directive) error {
 	n := len(d.Words)
@@ -349,7 +378,7 @@ func (l *loader) applyDirective(d Directive) error {
 			return reason("sentinel directive while not in sentinel mode")
 		}
 	default:
-		return reason("Bad directive or wrong number of arguments")
+		return errBadDirective
 	}
 	l.c.Directives = append(l.c.Directives, d)
 	return nil

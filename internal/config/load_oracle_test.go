@@ -199,6 +199,7 @@ func failure(args []string, dir string) (stderr string, log []string) {
 	})
 	var file *FileError
 	if errors.As(err, &file) {
+		file.IsOption, file.Suggestion = false, "" // see TestReportOfMistypedName
 		return file.Report(), log
 	}
 	if err != nil {

@@ -28,6 +28,8 @@ const logo = `
 func (d *daemon) showLogo() {
 	mode := "standalone"
 	switch {
+	case d.startCfg.RaftGroup != "":
+		mode = "durable"
 	case d.startCfg.AnswersAsCluster():
 		mode = "cluster"
 	case d.startCfg.Sentinel:

@@ -22,15 +22,19 @@ import (
 
 // Main runs redis-server and returns the exit status. args is the command line, including the program name.
 func Main(args []string) int {
-	if i := slices.Index(args, "--local-group"); i > 0 {
-		return localgroup.Main(slices.Concat(args[1:i], args[i+1:]), os.Stdout, os.Stderr)
+	group := slices.Index(args, "--local-group")
+	if group > 0 {
+		args = slices.Concat(args[:group], args[group+1:])
 	}
-	localgroup.ExitWithSupervisor()
 	if len(args) == 2 {
 		if status, done := runInfoOption(args); done {
 			return status
 		}
 	}
+	if group > 0 {
+		return localgroup.Main(args[1:], os.Stdout, os.Stderr)
+	}
+	localgroup.ExitWithSupervisor()
 	log := logfile.New()
 	stdin := &recorder{src: os.Stdin}
 	dir := process.OpenWorkingDir() // loading the configuration changes it
@@ -114,8 +118,12 @@ func runInfoOption(args []string) (status int, done bool) {
 			version.Redis, build.Commit, build.Modified, config.Allocator, build.Time)
 		return 0, true
 	case "-h", "--help":
-		fmt.Fprint(os.Stderr, usage)
-		return 1, true
+		if config.IsSentinel(args) {
+			fmt.Printf(sentinelUsage, version.Vermilion, version.Redis)
+		} else {
+			fmt.Printf(usage, version.Vermilion, version.Redis)
+		}
+		return 0, true
 	case "--test-memory":
 		fmt.Fprint(os.Stderr, "Please specify the amount of memory to test in megabytes.\n"+
 			"Example: ./redis-server --test-memory 4096\n\n")
@@ -126,18 +134,34 @@ func runInfoOption(args []string) (status int, done bool) {
 	return 0, false
 }
 
-const usage = `Usage: ./redis-server [/path/to/redis.conf] [options] [-]
-       ./redis-server -              reads the configuration from standard input
-       ./redis-server -v or --version
-       ./redis-server -h or --help
-       ./redis-server --check-system
-       ./redis-server --local-group [--port 6379] [--dir path] [--shards 3]
-                                     runs a Raft group of three nodes, to try out the durable mode
+const usage = `Usage: redis-server [/path/to/redis.conf] [options] [-]
+       redis-server --local-group [/path/to/redis.conf] [--shards 3] [options]
+       redis-server -v or --version
+       redis-server -h or --help
+       redis-server --check-system
+
+Vermilion %s, a server that is compatible with Redis %s.
+
+Every configuration parameter can also be given as an option, which overrides the file. "-" reads standard input.
+       redis-server --port 7777
+       redis-server /etc/redis/6379.conf --loglevel verbose
+       echo 'maxmemory 128mb' | redis-server -
+
+In the durable mode, a Raft group of three nodes loses no acknowledged write. To try it on this machine, on port 6379:
+       redis-server --local-group
+To run it on the machines a, b and c, for clients with the URL redis://default:secret@a:6380, start on each:
+       redis-server --raft-group orders --raft-nodes "a:6379 b:6379 c:6379" --raft-proxy-port 6380 --requirepass secret
+`
+
+const sentinelUsage = `Usage: redis-sentinel /path/to/sentinel.conf [options]
+       redis-sentinel -v or --version
+       redis-sentinel -h or --help
+
+The Sentinel of Vermilion %s, which is compatible with Redis %s. It monitors masters, and promotes a replica when
+one fails. It saves its state in the configuration file, which must be writable.
 
 Every configuration parameter can also be given as an option, which overrides the file:
-       ./redis-server --port 7777
-       ./redis-server /etc/redis/6379.conf --loglevel verbose
-       echo 'maxmemory 128mb' | ./redis-server -
+       redis-sentinel /etc/redis/sentinel.conf --port 26380
 `
 
 // reportConfigError reports an invalid configuration and returns the exit status.

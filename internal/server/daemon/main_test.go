@@ -89,8 +89,11 @@ func TestInfoOptions(t *testing.T) {
 	if got := run(t, "--version"); got.status != 0 || !strings.HasPrefix(got.stdout, "Redis server v="+config.RedisVersion+" ") {
 		t.Errorf("--version: %+v", got)
 	}
-	if got := run(t, "--help"); got.status != 1 || !strings.HasPrefix(got.stderr, "Usage: ") {
-		t.Errorf("--help: %+v", got)
+	for _, args := range [][]string{{"--help"}, {"--local-group", "--help"}} {
+		got := run(t, args...)
+		if got.status != 0 || !strings.Contains(got.stdout, "Vermilion") || !strings.Contains(got.stdout, "--raft-group") {
+			t.Errorf("%q: %+v", args, got)
+		}
 	}
 }
 

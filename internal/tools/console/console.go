@@ -167,9 +167,23 @@ func serve(ctx context.Context, o *options, stdout io.Writer, log *slog.Logger) 
 	}()
 	for _, t := range o.targets {
 		fmt.Fprintf(stdout, "%s is shown at %s://%s%s\n", t.server, scheme, address, t.Path)
+		go warnIfUnreachable(t.server, log)
 	}
 	if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return err
 	}
 	return nil
+}
+
+// warnIfUnreachable reports a server that does not accept connections. That is no error, because it may start later.
+func warnIfUnreachable(server *remote.Server, log *slog.Logger) {
+	var err error
+	for _, host := range server.Hosts {
+		var conn net.Conn
+		if conn, err = server.Connect(host); err == nil {
+			conn.Close()
+			return
+		}
+	}
+	log.Warn("the server cannot be reached yet; start it, or check its address", "server", server, "error", err)
 }

@@ -142,6 +142,9 @@ func TestLocalGroupMovesAfterAKill(t *testing.T) {
 	g := startLocalGroup(t, port, "--dir", dir)
 	g.awaitReply(t, "OK", "SET", "k", "v")
 	oracle.Eventually(t, "all nodes have the data", func() bool { return len(matches(dir, "*/raft/snapshot-*")) >= 3 })
+	if log, _ := os.ReadFile(matches(dir, "*/redis.log")[0]); !strings.Contains(string(log), "Running mode=durable") {
+		t.Errorf("a node does not log its mode:\n%s", log)
+	}
 	g.cmd.Process.Kill()
 	g.cmd.Wait()
 	for _, pid := range g.awaitNumbers(t, "PID", 3) {

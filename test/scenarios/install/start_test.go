@@ -304,7 +304,7 @@ func TestWrongConfiguration(t *testing.T) {
 			name:  "among the options",
 			files: map[string]string{"redis.conf": "port PORT\n"},
 			args:  []string{"../redis.conf", "--save", "900"},
-			want:  "Reading the configuration file, at line 3\n>>> 'save \"900\"'\nInvalid save parameters\n",
+			want:  ">>> 'save \"900\"'\nInvalid save parameters\n",
 		},
 		{
 			name:  "on standard input",
@@ -321,7 +321,8 @@ func TestWrongConfiguration(t *testing.T) {
 					args = append(args, strings.ReplaceAll(arg, "PORT", i.port))
 				}
 				i.wantRefused(t, c.stdin, args,
-					`(?:^|\n)\n\*\*\* FATAL CONFIG FILE ERROR \(Redis (7\.0\.\d+|`+regexp.QuoteMeta(config.RedisVersion)+`)\) \*\*\*\n`+regexp.QuoteMeta(c.want)+`$`)
+					`(?:^|\n)\n\*\*\* FATAL CONFIG FILE ERROR \(Redis (7\.0\.\d+|`+regexp.QuoteMeta(config.RedisVersion)+`)\) \*\*\*\n`+
+						`(?:Reading .*\n)?`+regexp.QuoteMeta(c.want)+`(?:Did you mean .*\n)?$`)
 			})
 		})
 	}

@@ -11,9 +11,19 @@ import (
 	"time"
 
 	"vermilion/internal/base/logfile"
+	"vermilion/internal/base/version"
 	persist "vermilion/internal/persist/aof"
 	"vermilion/internal/tools/progress"
 )
+
+const usage = "Usage: %s [--fix|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n"
+
+const help = `
+Checks an append-only file, or all files of a manifest, and exits with status 0 if they are valid.
+
+  --fix                      cut off the last file at its first error, after asking
+  --truncate-to-timestamp T  cut off the writes after the Unix time T; needs a file written with aof-timestamp-enabled
+`
 
 // Program is one run of redis-check-aof.
 type Program struct {
@@ -28,6 +38,16 @@ type Program struct {
 
 // Run runs the program and returns its exit code.
 func (p *Program) Run() (code int) {
+	if len(p.Args) == 2 {
+		switch p.Args[1] {
+		case "-v", "--version":
+			fmt.Fprintf(p.Out, "redis-check-aof v=%s\n", version.Redis)
+			return 0
+		case "-h", "--help":
+			fmt.Fprintf(p.Out, usage+help, p.Args[0])
+			return 0
+		}
+	}
 	c := checker{Program: p, line: 1}
 	c.out = c.bar.Wrap(p.Out)
 	if err := c.run(); err != nil {
@@ -94,7 +114,7 @@ func (c *checker) parseArgs() (name string, err error) {
 		c.truncateAt = n
 		return args[2], nil
 	}
-	return "", fatalf("Usage: %s [--fix|--truncate-to-timestamp $timestamp] <file.manifest|file.aof>\n", c.Args[0])
+	return "", fatalf(usage, c.Args[0])
 }
 
 // open opens a file for reading and returns its size.

@@ -18,6 +18,10 @@ const usage = `Usage: %s <rdb-file-name>
        %[1]s --stats [--json] [--prefix-separator S] [--top N] <rdb-file-name>
 `
 
+const help = `
+Checks an RDB file, and exits with status 0 if it is valid. With --stats, it summarizes the keys instead.
+`
+
 // Main runs redis-check-rdb and returns its exit code. name is the program name, and args are the arguments after it.
 func Main(name string, args []string, stdout, stderr *os.File) int {
 	if term.IsTerminal(int(stdout.Fd())) { // output to a terminal stays unbuffered
@@ -45,8 +49,12 @@ func dispatch(name string, args []string, out io.Writer, stderr *os.File) int {
 		fmt.Fprintf(stderr, usage, name)
 		return 1
 	}
-	if args[0] == "-v" || args[0] == "--version" {
+	switch args[0] {
+	case "-v", "--version":
 		fmt.Fprintf(out, "redis-check-rdb v=%s\n", version.Redis)
+		return 0
+	case "-h", "--help":
+		fmt.Fprintf(out, usage+help, name)
 		return 0
 	}
 	var bar progress.Bar

@@ -236,7 +236,7 @@ var builtAs = regexp.MustCompile(` v=8\.0.* bits=64 build=.*`)
 
 func TestInvocations(t *testing.T) {
 	path := tool(t)
-	for _, name := range []string{"--version", "-v", filepath.Join(t.TempDir(), "missing"), t.TempDir(), "--help"} {
+	for _, name := range []string{"--version", "-v", filepath.Join(t.TempDir(), "missing"), t.TempDir()} {
 		want, wantCode, _ := real(t, path, name)
 		want = builtAs.ReplaceAllString(want, " v="+version.Redis)
 		if got, code := ours(t, name); got != want || code != wantCode {
