@@ -23,6 +23,9 @@ type pageRow struct{ names, values, initial, runtime, meaning string }
 
 var pageLine = regexp.MustCompile("(?m)^\\| (`[a-z0-9_-]+`[^|]*) \\| ([^|]+) \\| ([^|]+) \\| ([^|]+) \\| ([^|]+) \\|$")
 
+// uncomparedVersion matches the releases after Redis 8.8 and Valkey 9.1.
+var uncomparedVersion = regexp.MustCompile(`Redis (8\.1\d|9)|Valkey (9\.[2-9]|1\d)`)
+
 // readPage returns the rows by the name of the parameter.
 func readPage(t *testing.T) map[string]pageRow {
 	t.Helper()
@@ -54,6 +57,11 @@ func TestPage(t *testing.T) {
 		}
 		compare("name", namesText(p), row.names)
 		compare("run time", runtimeText(p), row.runtime)
+		marked := strings.HasPrefix(row.meaning, "**Provisional:** ")
+		compare("provisional", fmt.Sprint(p.Flags.Has(Provisional)), fmt.Sprint(marked))
+		if uncomparedVersion.MatchString(row.meaning) && !strings.Contains(lower(row.meaning), "provisional") {
+			t.Errorf("%s follows a version that no test runs, but is not provisional", p.Name)
+		}
 		if p.Flags.Has(Group) && p.Flags&(Immutable|Protected|DenyLoading) != 0 {
 			t.Errorf("%s belongs to the group, so a follower must be able to set it at any time", p.Name)
 		}

@@ -45,6 +45,11 @@ const (
 	// Group marks a parameter that belongs to a Raft group as a whole, because it affects the replies to clients. All
 	// other parameters belong to each node.
 	Group
+	uncompared
+
+	// Provisional marks an Extra parameter that follows a version with which this server has never been compared. It is
+	// exempt from the compatibility promise.
+	Provisional = Extra | uncompared
 )
 
 // Has reports whether all flags in mask are set.

@@ -8,7 +8,7 @@ func (c *Config) memoryParams() []*Param {
 		enum("maxmemory-policy", Group, &c.MaxmemoryPolicy, evictionNames, NoEviction),
 		integer("maxmemory-samples", Group, &c.MaxmemorySamples, 1, 64, 5),
 		integer("maxmemory-eviction-tenacity", 0, &c.MaxmemoryEvictionTenacity, 0, 100, 10),
-		memoryOrPercent("maxmemory-scripts", Extra|Group, &c.MaxmemoryScripts, -100, math.MaxInt64, 0),
+		memoryOrPercent("maxmemory-scripts", Provisional|Group, &c.MaxmemoryScripts, -100, math.MaxInt64, 0),
 		integer("lfu-log-factor", Group, &c.LfuLogFactor, 0, math.MaxInt32, 10),
 		integer("lfu-decay-time", Group, &c.LfuDecayTime, 0, math.MaxInt32, 1),
 		integer("active-expire-effort", 0, &c.ActiveExpireEffort, 1, 10, 1),
@@ -41,13 +41,13 @@ func (c *Config) encodingsParams() []*Param {
 			alias("hash-max-ziplist-entries"),
 		size("hash-max-listpack-value", Group, &c.HashMaxListpackValue, 0, math.MaxInt64, 64).
 			alias("hash-max-ziplist-value"),
-		unsigned("hash-min-template-entries", Extra|Group, &c.HashMinTemplateEntries, 0, math.MaxInt64, 0),
-		unsigned("hash-max-template-entries", Extra|Group, &c.HashMaxTemplateEntries, 0, math.MaxInt64, 0),
-		unsigned("hash-rdb-load-min-template-entries", Extra,
+		unsigned("hash-min-template-entries", Provisional|Group, &c.HashMinTemplateEntries, 0, math.MaxInt64, 0),
+		unsigned("hash-max-template-entries", Provisional|Group, &c.HashMaxTemplateEntries, 0, math.MaxInt64, 0),
+		unsigned("hash-rdb-load-min-template-entries", Provisional,
 			&c.HashRdbLoadMinTemplateEntries, 0, math.MaxInt64, 0),
-		unsigned("hash-rdb-load-max-template-entries", Extra,
+		unsigned("hash-rdb-load-max-template-entries", Provisional,
 			&c.HashRdbLoadMaxTemplateEntries, 0, math.MaxInt64, 0),
-		unsigned("hash-rdb-load-template-disassembly-threshold", Extra,
+		unsigned("hash-rdb-load-template-disassembly-threshold", Provisional,
 			&c.HashRdbLoadTemplateDisassemblyThreshold, 0, math.MaxInt64, 0),
 		integer("list-max-listpack-size", Group, &c.ListMaxListpackSize, math.MinInt32, math.MaxInt32, -2).
 			alias("list-max-ziplist-size"),
@@ -69,10 +69,10 @@ func (c *Config) encodingsParams() []*Param {
 		unsigned("array-sparse-kmin", RedisOnly|Group, &c.ArraySparseKmin, 0, 256, 5).check(c.checkArraySparseKmin),
 		integer("clock-offset", Extra|Hidden|Immutable, &c.ClockOffset, -1e9, 1e9, 0),
 		memory("stripe-max-size", Extra|Hidden|Immutable, &c.StripeMaxSize, 16<<20, 512<<30, 32<<30),
-		yesNo("bitmap-default-roaring", Extra|Group, &c.BitmapDefaultRoaring, false),
-		enum("json-auto-create-deep-paths", Extra|Immutable, &c.JsonAutoCreateDeepPaths,
+		yesNo("bitmap-default-roaring", Provisional|Group, &c.BitmapDefaultRoaring, false),
+		enum("json-auto-create-deep-paths", Provisional|Immutable, &c.JsonAutoCreateDeepPaths,
 			deepPathsNames, DeepPathsUnset),
-		yesNo("json-legacy-rdb-depth-limit", Extra|Hidden, &c.JsonLegacyRdbDepthLimit, false),
+		yesNo("json-legacy-rdb-depth-limit", Provisional|Hidden, &c.JsonLegacyRdbDepthLimit, false),
 		yesNo("vset-force-single-threaded-execution", RedisOnly, &c.VsetForceSingleThreadedExecution, false),
 	}
 }
@@ -86,8 +86,8 @@ func (c *Config) snapshotsParams() []*Param {
 		// Valkey 9.2 accepts these names
 		yesNo("rdbcompression", 0, &c.Rdbcompression, true).yesSynonyms("lz4", "zstd"),
 		yesNo("rdbchecksum", Immutable, &c.Rdbchecksum, true),
-		yesNo("forkless-infrastructure-enabled", Extra|Hidden|Immutable, &c.ForklessInfrastructureEnabled, false),
-		text("forkless-policy", Extra|Hidden, &c.ForklessPolicy, "require-fork").alias("bgsave-default-method"),
+		yesNo("forkless-infrastructure-enabled", Provisional|Hidden|Immutable, &c.ForklessInfrastructureEnabled, false),
+		text("forkless-policy", Provisional|Hidden, &c.ForklessPolicy, "require-fork").alias("bgsave-default-method"),
 		enum("rdb-version-check", ValkeyOnly, &c.RdbVersionCheck, rdbVersionCheckNames, RdbVersionCheckStrict),
 		yesNo("rdb-skip-invalid-keys", Extra|Hidden|Immutable, &c.RdbSkipInvalidKeys, false),
 		yesNo("rdb-save-incremental-fsync", 0, &c.RdbSaveIncrementalFsync, true),
@@ -98,9 +98,9 @@ func (c *Config) snapshotsParams() []*Param {
 			&c.LoadingProcessEventsIntervalBytes, 1024, math.MaxInt32, 512*1024),
 		yesNo("stop-writes-on-bgsave-error", 0, &c.StopWritesOnBgsaveError, true),
 		enum("sanitize-dump-payload", RedisOnly|Debug, &c.SanitizeDumpPayload, sanitizeNames, SanitizeNo),
-		text("backupdirname", Extra|Immutable, &c.Backupdirname, "backupdir", checkBackupdirname),
-		integer("backup-sealed-ttl", Extra, &c.BackupSealedTtl, 0, math.MaxInt64, 0),
-		oneShot("preload-file", Extra|Immutable, &c.PreloadFile, checkPreloadFile),
+		text("backupdirname", Provisional|Immutable, &c.Backupdirname, "backupdir", checkBackupdirname),
+		integer("backup-sealed-ttl", Provisional, &c.BackupSealedTtl, 0, math.MaxInt64, 0),
+		oneShot("preload-file", Provisional|Immutable, &c.PreloadFile, checkPreloadFile),
 	}
 }
 

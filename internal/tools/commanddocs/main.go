@@ -2,10 +2,11 @@
 //
 //	go run ./internal/tools/commanddocs
 //
-// The pages are made from the command table, the lists in availability.go, and the handwritten text in notes/. The file
-// notes/README.md opens the index, and each other file there belongs to the page of the same name: it has the title
-// and the introduction, followed by sections such as "## STTL, SPTTL". The entry of a command ends with all sections
-// that name it, in their order. Every entry must state its reply; notes_test.go defines which ones need more.
+// The pages are made from the command table, the lists in availability.go and provisional.go, and the handwritten text
+// in notes/. The file notes/README.md opens the index, and each other file there belongs to the page of the same name:
+// it has the title and the introduction, followed by sections such as "## STTL, SPTTL". The entry of a command ends
+// with all sections that name it, in their order. Every entry must state its reply; notes_test.go defines which ones
+// need more.
 //
 // The suite test/reference compares the pages with real servers and runs their examples.
 package main

@@ -74,7 +74,11 @@ func (f *family) page() string {
 	b.WriteString("See also: [all commands](README.md), [how to read an entry](README.md#how-to-read-an-entry).\n\n")
 	b.WriteString("| Command | Summary | Redis 8.8 | Valkey 9.1 |\n|---|---|---|---|\n")
 	for _, c := range f.commands {
-		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", c.link(""), escape(c.row.Summary), c.redis, c.valkey)
+		summary := escape(c.row.Summary)
+		if c.isProvisional() {
+			summary += " (provisional)"
+		}
+		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", c.link(""), summary, c.redis, c.valkey)
 	}
 	for _, c := range f.commands {
 		c.writeEntry(&b)
@@ -107,9 +111,18 @@ func (c *command) writeEntry(b *strings.Builder) {
 	}
 	item("Other servers", others)
 	for _, change := range c.row.History {
-		if isBeyondRedis(change) {
+		switch {
+		case isUncompared(change):
+			item(provisionalLabel, change.Text+". Neither Redis 8.8 nor Valkey 9.1 has this.")
+		case isBeyondRedis(change):
 			item("Not in Redis 8.8", change.Text+".")
 		}
+	}
+	if c.isProvisional() {
+		item(provisionalLabel, "This command may change in any version.")
+	}
+	if part := unsettledParts[c.name]; part != "" {
+		item(provisionalLabel, part+".")
 	}
 	if c.row.Flags&cmdtable.Discovery != 0 {
 		inGroup := cmdtable.GroupTable().LookupFullName([]byte(c.row.FullName()))
