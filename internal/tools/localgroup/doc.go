@@ -7,5 +7,5 @@
 // service manager would do. The relay plays the part of a load balancer: its address works whichever node is down. As
 // in a deployment, it is the nodes that find the leader.
 //
-// The command line is that of a server, and is passed on to the nodes. They alone decide whom to admit; see dialNode.
+// The server's options are passed on to the nodes. They alone decide whom to admit; see dialNode.
 package localgroup

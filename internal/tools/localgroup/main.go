@@ -174,21 +174,24 @@ func (g *group) awaitLeader(ctx context.Context) *node {
 				refusal = err
 			}
 		}
-		switch {
-		case explained:
-		case refusal != nil:
+		if !explained && time.Since(began) > patience {
 			explained = true
-			g.out.Printf("The nodes do not tell which of them leads: %v. They are asked with masteruser and "+
-				"masterauth, or else with requirepass. Clients are not affected.", refusal)
-		case time.Since(began) > patience:
-			explained = true
-			g.out.Printf("There is no leader yet. The log of the first node ends with:\n%s", g.nodes[0].logTail())
+			g.explainWait(refusal)
 		}
 		if refusal != nil {
 			sleep(ctx, restartDelay) // each failed login is logged
 		}
 	}
 	return nil
+}
+
+// explainWait tells the user why no leader is announced. refusal is a node's error reply to the question, or nil.
+func (g *group) explainWait(refusal error) {
+	if refusal != nil {
+		g.out.Printf("The nodes do not tell which of them leads (%v). They are asked with masteruser and masterauth, "+
+			"or else with requirepass.", refusal)
+	}
+	g.out.Printf("No leader is known. The log of the first node ends with:\n%s", g.nodes[0].logTail())
 }
 
 // sleep waits until the time has passed or ctx is canceled.
