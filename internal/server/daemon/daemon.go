@@ -81,6 +81,7 @@ func (d *daemon) run() int {
 	d.cfg.AutoIoThreads = min(d.applyCPUList(), maxAutoLoops)
 	if d.sentinel == nil {
 		d.cfg.LoadCollation()
+		d.warnIfDirUnwritable()
 	}
 	allowed, err := process.AllowClients(d.cfg.Maxclients, d.log)
 	if err != nil {
@@ -113,6 +114,22 @@ func (d *daemon) run() int {
 		warnAboutAddressSpace(d.log, int64(d.srv.Space.Stripes())*d.srv.Space.StripeCapacity())
 	}
 	return d.serve()
+}
+
+// warnIfDirUnwritable reports a problem that would otherwise show only at the first save, up to an hour later. It is
+// not fatal, because Redis starts too, and a cache may never save. Only an attempt gives a reliable answer on all file
+// systems.
+func (d *daemon) warnIfDirUnwritable() {
+	dir := d.cfg.Dir()
+	probe, err := os.CreateTemp(dir, "temp-probe-")
+	if err != nil {
+		d.log.Warningf("WARNING: Can't create files in the directory %s: %s. Saving will fail, and with save points "+
+			"the server then refuses writes. Make the directory writable for the server's user, or set dir to "+
+			"another one.", dir, errnoText(err))
+		return
+	}
+	_ = probe.Close()           // nothing has been written
+	_ = os.Remove(probe.Name()) // at worst, an empty file remains
 }
 
 // listen loads the users and starts the server. If that fails, it logs why and returns false.
