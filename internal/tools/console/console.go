@@ -132,6 +132,9 @@ func serve(ctx context.Context, o *options, stdout io.Writer, log *slog.Logger) 
 		return fmt.Errorf("refusing to send passwords and data over the network unencrypted: "+
 			"use --page-cert and --page-key for HTTPS, or --plain if %s is behind an HTTPS proxy", address)
 	}
+	if address.IP.IsUnspecified() { // the address is printed, and browsers cannot open that one
+		address = &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: address.Port}
+	}
 	scheme := "http"
 	if o.cert != "" {
 		pair, err := tls.LoadX509KeyPair(o.cert, o.key)
