@@ -2,7 +2,9 @@ package main
 
 import (
 	"archive/tar"
+	"debug/elf"
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"os/exec"
@@ -11,6 +13,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"testing/fstest"
 	"time"
 
 	"github.com/google/go-containerregistry/pkg/v1/layout"
@@ -21,7 +24,8 @@ import (
 
 var linux = []platform{{"linux", "amd64"}, {"linux", "arm64"}}
 
-// testBuilder returns a builder that takes its binaries from the directory programs instead of compiling them.
+// testBuilder returns a builder that takes its binaries from the directory programs instead of compiling them, and has
+// a stand-in for BusyBox.
 func testBuilder(t *testing.T, programs string) *builder {
 	t.Helper()
 	src, err := findSource()
@@ -30,8 +34,15 @@ func testBuilder(t *testing.T, programs string) *builder {
 	}
 	src.time, src.version = time.Unix(1e9, 0).UTC(), "0.1.0+1"
 	b := newBuilder(src, t.TempDir(), t.TempDir())
+	busyBox := t.TempDir()
+	files := fstest.MapFS{"bin/busybox": {Mode: 0o755}, "usr/share/doc/busybox-static/copyright": {}}
+	if err := os.CopyFS(busyBox, files); err != nil {
+		t.Fatal(err)
+	}
 	for _, p := range linux {
-		b.programs[p] = programs + "/"
+		b.programs[target{platform: p}] = programs + "/"
+		b.programs[target{platform: p, image: true}] = programs + "/"
+		b.busyBox[p] = busyBox
 	}
 	return b
 }
@@ -153,10 +164,60 @@ func TestSBOM(t *testing.T) {
 	if err := json.Unmarshal([]byte(read(t, b.out, "vermilion-0.1.0+1.spdx.json")), &doc); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"stdlib", "github.com/google/go-containerregistry"} {
+	for _, want := range []string{"stdlib", "github.com/google/go-containerregistry", "busybox-static", "glibc"} {
 		if !slices.ContainsFunc(doc.Packages, func(p spdxPackage) bool { return p.Name == want && p.Version != "" }) {
 			t.Errorf("%s is missing in %+v", want, doc.Packages)
 		}
+	}
+}
+
+// TestBusyBox checks that Debian still offers the pinned packages, and that a damaged file in the cache is not used.
+func TestBusyBox(t *testing.T) {
+	if testing.Short() {
+		t.Skip("downloads from Debian; included in the full test run")
+	}
+	oracletest.Program(t, "apt-get")
+	b := testBuilder(t, "")
+	clear(b.busyBox)
+	cache := t.TempDir()
+	t.Setenv("XDG_CACHE_HOME", cache)
+	damaged := fstest.MapFS{"vermilion/busybox-static-" + busyBoxHashes["amd64"] + ".deb": {}}
+	if err := os.CopyFS(cache, damaged); err != nil {
+		t.Fatal(err)
+	}
+	for p, want := range map[platform]elf.Machine{linux[0]: elf.EM_X86_64, linux[1]: elf.EM_AARCH64} {
+		dir, err := b.unpackBusyBox(p)
+		if err != nil {
+			t.Fatal(err)
+		}
+		program, err := elf.NewFile(strings.NewReader(read(t, dir, "bin/busybox")))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if program.Machine != want || program.Section(".interp") != nil {
+			t.Errorf("BusyBox for %s is not a static program for %s", p, want)
+		}
+	}
+}
+
+// Without apt the image is left out, but a package with other contents stops the build.
+func TestBusyBoxIsRefused(t *testing.T) {
+	b := testBuilder(t, "")
+	clear(b.busyBox)
+	programs := t.TempDir()
+	t.Setenv("PATH", programs)
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	if _, err := b.unpackBusyBox(linux[0]); !errors.Is(err, errNoBusyBox) {
+		t.Errorf("without apt: %v", err)
+	}
+	script := "#!/bin/sh\necho other >busybox-static_" + strings.ReplaceAll(busyBoxVersion, ":", "%3a") + "_amd64.deb\n"
+	if err := os.WriteFile(filepath.Join(programs, "apt-get"), []byte(script), 0o755); err != nil {
+		t.Fatal(err)
+	}
+	_, err := b.unpackBusyBox(linux[0])
+	if err == nil || errors.Is(err, errNoBusyBox) || !strings.Contains(err.Error(), "SHA-256") {
+		t.Errorf("with another package: %v", err)
 	}
 }
 

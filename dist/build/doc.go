@@ -18,6 +18,10 @@
 // third-party code that is linked in. The deb and rpm packages also contain manual pages generated from --help, and the
 // files under dist/root at the same paths. To add a systemd service, add its unit there.
 //
+// The image also has the files under dist/image, and Debian 12's static BusyBox, which apt downloads from the machine's
+// own sources and which is pinned by its hash. Where apt does not offer that package, the build says so and leaves the
+// images out, unless it is a release. The repository's Dockerfile gets the same files with -layer.
+//
 // The build is reproducible: the same commit and Go version produce the same bytes on any machine. All timestamps are
 // the commit time, or SOURCE_DATE_EPOCH if it is set.
 package main

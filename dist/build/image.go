@@ -4,10 +4,12 @@ import (
 	"archive/tar"
 	"bytes"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 	"github.com/google/go-containerregistry/pkg/v1/empty"
@@ -19,11 +21,11 @@ import (
 	"vermilion/internal/base/version"
 )
 
-// imageUser is the UID and GID of the user redis. It matches the official Redis image, so existing volumes can be
-// reused.
+// imageUser is the UID and GID of the user redis in dist/image/etc. It matches the official images of Redis and Valkey,
+// so existing volumes can be reused.
 const imageUser = 999
 
-// image writes the container image for a platform. The image contains no shell and no shared libraries.
+// image writes the container image for a platform. It has the programs, BusyBox and the files under dist/image.
 func (b *builder) image(p platform) error {
 	img, err := b.imageFor(p)
 	if err != nil {
@@ -104,66 +106,75 @@ func (b *builder) imageFor(p platform) (v1.Image, error) {
 	config.OS = p.os
 	config.Architecture = p.arch
 	config.Created = v1.Time{Time: b.time}
+	// The Dockerfile repeats these settings, and test/containers compares the two images. There is no user, because the
+	// entry point needs root to take over /data.
 	config.Config = v1.Config{
-		// Protected mode can be off, because other hosts can reach the port only if it is published.
-		Cmd:          []string{"redis-server", "--protected-mode", "no"},
-		Env:          []string{"PATH=/usr/bin"},
-		User:         "redis",
+		Entrypoint:   []string{"docker-entrypoint.sh"},
+		Cmd:          []string{"redis-server"},
+		Env:          []string{"PATH=/usr/local/bin:/usr/bin"},
 		WorkingDir:   "/data",
 		Volumes:      map[string]struct{}{"/data": {}},
 		ExposedPorts: map[string]struct{}{"6379/tcp": {}},
 		Labels: map[string]string{
 			"org.opencontainers.image.title":    "Vermilion",
 			"org.opencontainers.image.version":  b.version,
-			"org.opencontainers.image.licenses": "BSD-3-Clause",
+			"org.opencontainers.image.licenses": "BSD-3-Clause AND GPL-2.0-only AND LGPL-2.1-or-later",
 		},
 	}
 	return mutate.ConfigFile(mutate.ConfigMediaType(img, types.OCIConfigJSON), config)
 }
 
+// writeLayer writes the files of the image for the machine's architecture as a tar archive. The Dockerfile unpacks it.
+func (b *builder) writeLayer(file string) error {
+	files, err := b.imageFiles(platform{"linux", runtime.GOARCH})
+	if err != nil {
+		return err
+	}
+	return os.WriteFile(file, files, 0o644)
+}
+
 // imageFiles returns the image's single layer as a tar archive.
 func (b *builder) imageFiles(p platform) ([]byte, error) {
-	programs, err := b.compile(p)
+	busyBox, err := b.unpackBusyBox(p)
 	if err != nil {
 		return nil, err
 	}
-	var data bytes.Buffer
-	t := archive{tar.NewWriter(&data), b.time}
-	for _, entry := range []struct {
-		tar.Header
-		text string
-	}{
-		{tar.Header{Name: "data/", Typeflag: tar.TypeDir, Mode: 0o755, Uid: imageUser, Gid: imageUser}, ""},
-		{tar.Header{Name: "tmp/", Typeflag: tar.TypeDir, Mode: 0o1777}, ""},
-		{tar.Header{Name: "etc/passwd", Typeflag: tar.TypeReg, Mode: 0o644},
-			fmt.Sprintf("root:x:0:0::/:\nredis:x:%d:%[1]d::/data:\n", imageUser)},
-		{tar.Header{Name: "etc/group", Typeflag: tar.TypeReg, Mode: 0o644},
-			fmt.Sprintf("root:x:0:\nredis:x:%d:\n", imageUser)},
-	} {
-		entry.Size = int64(len(entry.text))
-		if err := t.add(entry.Header); err != nil {
-			return nil, err
-		}
-		if _, err := io.WriteString(t, entry.text); err != nil {
-			return nil, err
-		}
-	}
-	if err := t.addTree(programs, "usr/bin"); err != nil {
-		return nil, err
-	}
-	const docDir = "usr/share/doc/vermilion/"
-	if err := t.addFile(filepath.Join(b.root, "LICENSE"), docDir+"copyright"); err != nil {
+	programs, err := b.compileTarget(target{platform: p, image: true})
+	if err != nil {
 		return nil, err
 	}
 	notices, err := b.thirdPartyNotices(p)
 	if err != nil {
 		return nil, err
 	}
-	if err := t.addBytes(docDir+noticesFile, notices); err != nil {
-		return nil, err
+	var data bytes.Buffer
+	t := archive{tar.NewWriter(&data), b.time}
+	const docs, busyBoxDocs = "usr/share/doc/vermilion/", "usr/share/doc/busybox-static/"
+	err = errors.Join(
+		// Any user can write to a new volume, which takes its owner and mode from here.
+		t.add(tar.Header{Name: "data/", Typeflag: tar.TypeDir, Mode: 0o1777, Uid: imageUser, Gid: imageUser}),
+		t.add(tar.Header{Name: "tmp/", Typeflag: tar.TypeDir, Mode: 0o1777}),
+		t.addTree(filepath.Join(b.root, "dist", "image"), ""),
+		t.addTree(programs, "usr/local/bin"),
+		t.addFile(filepath.Join(b.root, "LICENSE"), docs+"copyright"),
+		t.addBytes(docs+noticesFile, notices),
+		t.addFile(filepath.Join(busyBox, "bin", "busybox"), "usr/bin/busybox"),
+		t.addFile(filepath.Join(busyBox, busyBoxDocs, "copyright"), busyBoxDocs+"copyright"),
+		t.addBytes(busyBoxDocs+"SOURCE", []byte(busyBoxNotice)),
+		addImageLinks(t),
+		t.Close(),
+	)
+	return data.Bytes(), err
+}
+
+// addImageLinks adds the other names of the image's programs.
+func addImageLinks(t archive) error {
+	errs := []error{t.addLink("bin", "usr/bin")}
+	for _, name := range applets {
+		errs = append(errs, t.addLink("usr/bin/"+name, "busybox"))
 	}
-	if err := t.Close(); err != nil {
-		return nil, err
+	for _, name := range []string{"benchmark", "check-aof", "check-rdb", "cli", "sentinel", "server"} {
+		errs = append(errs, t.addLink("usr/local/bin/valkey-"+name, "redis-"+name))
 	}
-	return data.Bytes(), nil
+	return errors.Join(errs...)
 }

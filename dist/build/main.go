@@ -30,7 +30,7 @@ var platforms = []platform{
 }
 
 // options holds the command-line flags.
-type options struct{ out, only, tag, repository, image string }
+type options struct{ out, only, tag, repository, image, layer string }
 
 func main() {
 	var opts options
@@ -39,6 +39,7 @@ func main() {
 	flag.StringVar(&opts.tag, "tag", "", "fail unless the source is ready to be released under this `tag`")
 	flag.StringVar(&opts.repository, "repository", "", "with -tag, the `address` that the module path must be")
 	flag.StringVar(&opts.image, "image", "", "the `registry/repository` from which the chart pulls the image")
+	flag.StringVar(&opts.layer, "layer", "", "write only the files of this machine's image, to this tar `file`")
 	flag.Parse()
 	if err := run(opts); err != nil {
 		fmt.Fprintln(os.Stderr, "build:", err)
@@ -60,17 +61,20 @@ func run(opts options) error {
 	if err != nil {
 		return err
 	}
-	out := cmp.Or(opts.out, filepath.Join(src.root, "bin", "packages"))
-	if err := prepareOutput(out); err != nil {
-		return err
-	}
 	work, err := os.MkdirTemp("", "vermilion-packages")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(work) //nolint:errcheck // at worst, a temporary directory remains
+	out := cmp.Or(opts.out, filepath.Join(src.root, "bin", "packages"))
 	b := newBuilder(src, out, work)
-	if err := b.build(wanted, opts.image); err != nil {
+	if opts.layer != "" {
+		return b.writeLayer(opts.layer)
+	}
+	if err := prepareOutput(out); err != nil {
+		return err
+	}
+	if err := b.build(wanted, opts); err != nil {
 		return err
 	}
 	return writeChecksums(out)
@@ -121,17 +125,21 @@ func parsePlatforms(only string) ([]platform, error) {
 type builder struct {
 	source
 	out, work string
-	programs  map[platform]string // directories of the compiled programs
+	programs  map[target]string   // directories of the compiled programs
+	busyBox   map[platform]string // directories of the unpacked BusyBox packages
 	notices   map[platform][]byte // cached results of thirdPartyNotices
 }
 
 func newBuilder(src source, out, work string) *builder {
-	return &builder{source: src, out: out, work: work, programs: map[platform]string{}, notices: map[platform][]byte{}}
+	return &builder{
+		source: src, out: out, work: work,
+		programs: map[target]string{}, busyBox: map[platform]string{}, notices: map[platform][]byte{},
+	}
 }
 
-func (b *builder) build(wanted []platform, image string) error {
+func (b *builder) build(wanted []platform, opts options) error {
 	// The chart comes first, so that an invalid image name is reported before minutes of compilation.
-	if err := b.chart(image); err != nil {
+	if err := b.chart(opts.image); err != nil {
 		return fmt.Errorf("chart: %w", err)
 	}
 	manuals, err := b.manuals(platform{runtime.GOOS, runtime.GOARCH})
@@ -149,7 +157,10 @@ func (b *builder) build(wanted []platform, image string) error {
 		if err := b.linuxPackages(p, manuals); err != nil {
 			return fmt.Errorf("packages for %s: %w", p, err)
 		}
-		if err := b.image(p); err != nil {
+		switch err := b.image(p); {
+		case errors.Is(err, errNoBusyBox) && opts.tag == "": // the other artifacts can be built on any system
+			fmt.Fprintf(os.Stderr, "build: no image for %s; use the Dockerfile instead: %v\n", p, err)
+		case err != nil:
 			return fmt.Errorf("image for %s: %w", p, err)
 		}
 	}

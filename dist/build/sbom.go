@@ -3,7 +3,9 @@ package main
 import (
 	"debug/buildinfo"
 	"encoding/json"
+	"fmt"
 	"maps"
+	"net/url"
 	"os"
 	"path/filepath"
 	"slices"
@@ -35,6 +37,7 @@ type (
 		FilesAnalyzed bool           `json:"filesAnalyzed"`
 		License       string         `json:"licenseDeclared"`
 		References    []spdxExternal `json:"externalRefs,omitempty"`
+		Comment       string         `json:"comment,omitempty"`
 	}
 	spdxExternal struct {
 		Category string `json:"referenceCategory"`
@@ -90,9 +93,34 @@ func (b *builder) writeSBOM(built []platform) error {
 		})
 		doc.Relationships = append(doc.Relationships, spdxRelationship{product, "CONTAINS", id})
 	}
+	for _, p := range built {
+		if b.busyBox[p] != "" {
+			doc.addBusyBox(product, p.arch)
+		}
+	}
 	text, err := json.MarshalIndent(doc, "", "\t")
 	if err != nil {
 		return err
 	}
 	return os.WriteFile(filepath.Join(b.out, name+".spdx.json"), append(text, '\n'), 0o644)
+}
+
+// addBusyBox records that the element with the ID parent contains BusyBox for an architecture.
+func (d *spdxDocument) addBusyBox(parent, arch string) {
+	purl := func(name, version, arch string) []spdxExternal {
+		const format = "pkg:deb/debian/%s@%s?arch=%s&distro=debian-12"
+		return []spdxExternal{{"PACKAGE-MANAGER", "purl", fmt.Sprintf(format, name, url.QueryEscape(version), arch)}}
+	}
+	busyBox := spdxPackage{
+		ID: "SPDXRef-busybox-" + arch, Name: "busybox-static", Version: busyBoxVersion, Download: "NOASSERTION",
+		License: "GPL-2.0-only", References: purl("busybox-static", busyBoxVersion, arch),
+		Comment: "Only in the container image for " + arch + ".",
+	}
+	glibc := spdxPackage{
+		ID: "SPDXRef-glibc-" + arch, Name: "glibc", Version: glibcSource, Download: "NOASSERTION",
+		License: "LGPL-2.1-or-later", References: purl("glibc", glibcSource, "source"),
+	}
+	d.Packages = append(d.Packages, busyBox, glibc)
+	d.Relationships = append(d.Relationships,
+		spdxRelationship{parent, "CONTAINS", busyBox.ID}, spdxRelationship{busyBox.ID, "STATIC_LINK", glibc.ID})
 }

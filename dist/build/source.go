@@ -118,13 +118,26 @@ func output(dir, name string, args ...string) (string, error) {
 	return strings.TrimSuffix(string(text), "\n"), nil
 }
 
-// compile builds all programs for a platform, once, and returns their directory. redis-sentinel is a link to
+// A target is a variant of the programs.
+type target struct {
+	platform
+	image bool // protected mode is off by default
+}
+
+// compile returns the directory of the programs for a platform's tarball and packages.
+func (b *builder) compile(p platform) (string, error) { return b.compileTarget(target{platform: p}) }
+
+// compileTarget builds all programs for a target, once, and returns their directory. redis-sentinel is a link to
 // redis-server.
-func (b *builder) compile(p platform) (string, error) {
-	if dir := b.programs[p]; dir != "" {
+func (b *builder) compileTarget(t target) (string, error) {
+	if dir := b.programs[t]; dir != "" {
 		return dir, nil
 	}
-	dir := filepath.Join(b.work, p.os+"-"+p.arch) + string(filepath.Separator)
+	dir, err := os.MkdirTemp(b.work, "programs")
+	if err != nil {
+		return "", err
+	}
+	dir += string(filepath.Separator)
 	names, err := b.programNames()
 	if err != nil {
 		return "", err
@@ -132,6 +145,9 @@ func (b *builder) compile(p platform) (string, error) {
 	setVar := "-X " + versionPackage + "."
 	flags := "-ldflags=-s -w " + setVar + "commit=" + b.built.Commit + " " + setVar + "modified=" + b.built.Modified +
 		" " + setVar + "committed=" + b.built.Time
+	if t.image {
+		flags += " -X " + module + "/internal/config.protectedModeDefault=no"
+	}
 	args := []string{"build", "-trimpath", "-buildvcs=false", flags, "-o", dir}
 	for _, name := range names {
 		if name != "redis-sentinel" {
@@ -140,12 +156,12 @@ func (b *builder) compile(p platform) (string, error) {
 	}
 	cmd := exec.Command("go", args...)
 	cmd.Dir = b.root
-	cmd.Env = p.buildEnv()
+	cmd.Env = t.buildEnv()
 	cmd.Stderr = os.Stderr
 	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("go build for %s: %w", p, err)
+		return "", fmt.Errorf("go build for %s: %w", t, err)
 	}
-	if p.os == "windows" { // symbolic links require a privilege on Windows
+	if t.os == "windows" { // symbolic links require a privilege on Windows
 		err = os.Link(dir+"redis-server.exe", dir+"redis-sentinel.exe")
 	} else {
 		err = os.Symlink("redis-server", dir+"redis-sentinel")
@@ -153,7 +169,7 @@ func (b *builder) compile(p platform) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	b.programs[p] = dir
+	b.programs[t] = dir
 	return dir, nil
 }
 

@@ -75,6 +75,10 @@ func (a archive) addBytes(name string, data []byte) error {
 	return err
 }
 
+func (a archive) addLink(name, target string) error {
+	return a.add(tar.Header{Typeflag: tar.TypeSymlink, Name: name, Linkname: target, Mode: 0o777})
+}
+
 // addTree adds the files under dir in lexical order, with the path prefix name. It writes no entries for directories.
 func (a archive) addTree(dir, name string) error {
 	return filepath.WalkDir(dir, func(file string, d fs.DirEntry, err error) error {
@@ -99,7 +103,7 @@ func (a archive) addFile(file, name string) error {
 		if err != nil {
 			return err
 		}
-		return a.add(tar.Header{Typeflag: tar.TypeSymlink, Name: name, Linkname: target, Mode: 0o777})
+		return a.addLink(name, target)
 	}
 	h := tar.Header{Typeflag: tar.TypeReg, Name: name, Size: info.Size(), Mode: int64(permissions(info))}
 	if err := a.add(h); err != nil {

@@ -2,12 +2,16 @@ package config
 
 import "math"
 
+// protectedModeDefault is set to "no" by a linker flag in the build for the container image, as in the images of Redis
+// and Valkey. There, all clients are remote, and other hosts reach the port only if it is published.
+var protectedModeDefault = "yes"
+
 func (c *Config) networkParams() []*Param {
 	return []*Param{
 		special("bind", MultiArg, bindValue{c}),
 		optional("bind-source-addr", 0, &c.BindSourceAddr),
 		integer("port", 0, &c.Port, 0, 65535, 6379),
-		yesNo("protected-mode", 0, &c.ProtectedMode, true),
+		yesNo("protected-mode", 0, &c.ProtectedMode, protectedModeDefault != "no"),
 		integer("tcp-backlog", Immutable, &c.TcpBacklog, 0, math.MaxInt32, 511),
 		integer("tcp-keepalive", 0, &c.TcpKeepalive, 0, math.MaxInt32, 300),
 		integer("timeout", Group, &c.Timeout, 0, math.MaxInt32, 0),

@@ -1,0 +1,38 @@
+#!/bin/sh
+# The entry point of Vermilion's image. It accepts the commands and the variables of the official images of Redis and
+# Valkey; see docs/getting-started/docker.md. Every path ends in exec, so that the command gets the container's signals.
+set -eu
+
+case ${1-} in
+'' | -* | *.conf) set -- redis-server "$@" ;;
+esac
+
+# Data files and rewritten configuration files are private, unless the container has been given another umask.
+[ "$(umask)" != 0022 ] || umask 0077
+
+# Any other command keeps its user. A script for "sh -c" may need root, for example to read a secret.
+case ${1##*/} in
+redis-server | redis-sentinel | valkey-server | valkey-sentinel) ;;
+*) exec "$@" ;;
+esac
+
+# Split the variable into words, but leave a word such as "*" as it is.
+set -f
+# shellcheck disable=SC2086
+set -- "$@" ${VALKEY_EXTRA_FLAGS-}
+
+if [ "$(id -u)" != 0 ] || [ -n "${SKIP_DROP_PRIVS-}" ]; then
+	exec "$@"
+fi
+if ! su redis -c true; then
+	echo "${0##*/}: running as root, because changing the user needs the capabilities SETUID and SETGID" >&2
+	exec "$@"
+fi
+# Symbolic links are not followed, so nothing outside /data changes. A failure is not fatal, because the files may be
+# writable anyway, and the server reports it if they are not.
+if [ -z "${SKIP_FIX_PERMS-}" ] && ! find /data ! -user redis -exec chown -h redis {} +; then
+	echo "${0##*/}: could not give all of /data to the user redis" >&2
+fi
+# BusyBox's su does not fork.
+# shellcheck disable=SC2016 # the inner shell expands the arguments
+exec su redis -c 'exec "$0" "$@"' -- "$@"
