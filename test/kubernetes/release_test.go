@@ -48,7 +48,7 @@ func inEveryMode(t *testing.T, test func(*testing.T, *release)) {
 }
 
 func inModes(t *testing.T, modes []string, test func(*testing.T, *release)) {
-	if os.Getenv("VERMILION_CLUSTER") == "" {
+	if os.Getenv("VERMILION_SANDBOX") == "" {
 		oracletest.Missing(t, "there is no Kubernetes cluster; use test/full kubernetes")
 	}
 	t.Parallel()
