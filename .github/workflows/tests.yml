@@ -74,11 +74,11 @@ jobs:
       fail-fast: false
       matrix:
         part: [units, suites, race, failovers, moves, group, soak, real-life, compressed, backup, s3, monitoring,
-          runbooks, systems, packages, kubernetes, fuzz]
+          runbooks, systems, packages, containers, kubernetes, fuzz]
     steps:
       - uses: actions/checkout@v4
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Install micromamba, with which the tests fetch Redis 8.8.0 and Kubernetes
+      - name: Install micromamba, with which the tests fetch Redis 8.8.0, Docker Compose and Kubernetes
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-version: 2.9.0-0
@@ -92,8 +92,8 @@ jobs:
           path: ~/.cache/go-build/fuzz
           key: fuzz-corpus-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: fuzz-corpus-
-      - name: Let the container's cgroup have children with controllers, for the kubelet
-        if: matrix.part == 'kubernetes'
+      - name: Let the container's cgroup have children with controllers, for the containers of the tests
+        if: matrix.part == 'containers' || matrix.part == 'kubernetes'
         working-directory: /sys/fs/cgroup
         run: |
           mkdir job

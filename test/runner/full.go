@@ -41,6 +41,7 @@ var parts = []part{
 	{"monitoring", "the alert rules and the dashboard's queries in a real Prometheus", monitoring},
 	{"systems", "builds for other systems and processors; vet of all builds", otherSystems},
 	{"packages", "reproducible builds; installation of the packages in a container (needs root)", packages},
+	{"containers", "the image, the Dockerfile and compose.yaml in a Docker engine (needs root)", containers},
 	{"kubernetes", "the Helm chart in every mode, on a Kubernetes cluster with one node (needs root)", kubernetes},
 	{"fuzz", "coverage-guided fuzzing of every fuzz target", fuzzing},
 }
@@ -350,6 +351,14 @@ func packages(*project, campaigns) []phase {
 		{name: "install", run: commands("test/install-tools packaging", "test/install-debian")},
 		{name: "dist", run: dist.run},
 		{name: "installation", needs: installed, after: []string{"dist"}, run: installation.run},
+	}
+}
+
+func containers(*project, campaigns) []phase {
+	r := testRun{build: []string{"-exec=./with-docker"}, packages: []string{"./" + containersSuite}}
+	return []phase{
+		{name: "install", run: commands("test/install-docker")},
+		{name: "containers", needs: installed, run: r.run},
 	}
 }
 

@@ -70,6 +70,8 @@ var (
 const (
 	// packagingSuite installs OS packages in a container, which requires root. It is part of the full run only.
 	packagingSuite = "test/scenarios/packages"
+	// containersSuite needs a Docker engine, which requires root. It is part of the full run only.
+	containersSuite = "test/containers"
 	// kubernetesSuite needs a Kubernetes cluster, which requires root. It is part of the full run only.
 	kubernetesSuite = "test/kubernetes"
 	// realLifeSuite takes 20 minutes. It is part of the full run only.
@@ -108,7 +110,7 @@ func (p *project) unitPackages() packageSet {
 
 func (p *project) blackBoxSuites() packageSet {
 	suites := p.testedPackages().within("test").except(harnessPackages...)
-	return suites.except(packagingSuite, kubernetesSuite, realLifeSuite, runbooksSuite)
+	return suites.except(packagingSuite, containersSuite, kubernetesSuite, realLifeSuite, runbooksSuite)
 }
 
 // campaigns holds the settings for the randomized tests: their size and their first seed. See package campaign.
