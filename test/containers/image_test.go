@@ -86,6 +86,9 @@ var settings = []setting{
 		command: /usr/local/bin/valkey-server
 		environment: {VALKEY_EXTRA_FLAGS: "--bind * --hz 20"}
 		healthcheck: {test: [CMD-SHELL, "[ $$(valkey-cli ping) = PONG ]"], interval: 1s, start_period: 3m}`},
+	{name: "local group", ids: redisIDs, login: "-a secret", yaml: `
+		command: --local-group --dir /data --requirepass secret
+		healthcheck: {test: "redis-cli -a secret dbsize | grep '^[0-9]'", interval: 1s, start_period: 3m}`},
 	{name: "SKIP_DROP_PRIVS", yaml: "environment: {SKIP_DROP_PRIVS: 1}", ids: rootIDs},
 }
 
