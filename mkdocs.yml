@@ -2,6 +2,7 @@
 # packages mkdocs and mkdocs-material. The navigation comes from docs/README.md; see dist/site/hooks.py.
 site_name: Vermilion
 site_description: A Redis-compatible in-memory database
+copyright: Redis is a trademark of Redis Ltd., which does not endorse, sponsor or support Vermilion.
 site_url: !ENV [SITE_URL, null]
 repo_url: !ENV [REPO_URL, null]
 edit_uri: ""
@@ -23,10 +24,15 @@ theme:
     - navigation.tabs
     - navigation.top
 
+extra_css:
+  - front.css
+
 extra_javascript:
   - search.js
 
 markdown_extensions:
+  - attr_list
+  - md_in_html
   - pymdownx.highlight
   - pymdownx.superfences
   - toc:

@@ -15,6 +15,10 @@ from mkdocs.structure.files import File, Files
 ROOT = Path(__file__).resolve().parents[2]
 DOCS = ROOT / "docs"
 
+# In the repository, docs/README.md is the entrance to the documentation. The site has a front page before it.
+FRONT_PAGE = ROOT / "dist/site/front.md"
+RENAMED = {FRONT_PAGE: "index.md", DOCS / "README.md": "contents.md"}
+
 # The pattern also matches code, so that text in code is not taken for a link.
 CODE_OR_LINK = re.compile(
     r"```.*?```|`[^`]*`|\[(?P<text>(?:`[^`]*`|[^\[\]`])*)\]\((?P<path>[^)#:\s]*)(?P<anchor>#[^)\s]+)?\)", re.DOTALL
@@ -26,6 +30,8 @@ anchor_links = []  # the linking page, the linked page and the anchor
 
 def site_path(path):
     """Return the name by which MkDocs knows a file of the repository, or None if the site does not have it."""
+    if path in RENAMED:
+        return RENAMED[path]
     if path.is_relative_to(DOCS) and path.is_file():
         return path.relative_to(DOCS).as_posix()
     if path.parent == ROOT and path.suffix == ".md":
@@ -52,7 +58,7 @@ def navigation_entry(path):
 
 def navigation():
     """Return the navigation that the headings and lists of docs/README.md describe."""
-    tabs = [{"Home": "README.md"}]
+    tabs = [{"Home": "index.md"}]
     tab = section = tabs
     for line in (DOCS / "README.md").read_text(encoding="utf-8").splitlines():
         if line.startswith("## "):
@@ -63,7 +69,7 @@ def navigation():
             tab.append({line.removeprefix("### "): section})
         elif item := re.match(r"- \[(.+?)\]\((.+?)\)", line):
             section.append({item[1]: navigation_entry((DOCS / item[2]).resolve())})
-    return tabs
+    return [*tabs, {"All pages": "contents.md"}]
 
 
 def on_config(config):
@@ -73,8 +79,8 @@ def on_config(config):
 
 
 def on_files(files, config):
-    files = Files([file for file in files if not file.src_uri.endswith(".go")])
-    for path in sorted(ROOT.glob("*.md")):
+    files = Files([file for file in files if not file.src_uri.endswith(".go") and file.src_uri != "README.md"])
+    for path in [*RENAMED, *sorted(ROOT.glob("*.md"))]:
         file = File(site_path(path), ROOT, config["site_dir"], config["use_directory_urls"])
         file.abs_src_path = str(path)
         files.append(file)
@@ -87,7 +93,17 @@ def on_nav(nav, config, files):
             log.warning("%s is not listed in docs/README.md", file.src_uri)
 
 
+def check_front_page(markdown):
+    """Warn of examples that README.md lacks, because the tests run only those."""
+    readme = (ROOT / "README.md").read_text(encoding="utf-8")
+    for block in re.findall(r"```.*?```", markdown, re.DOTALL):
+        if block not in readme:
+            log.warning("README.md lacks this example of the front page:\n%s", block)
+
+
 def on_page_markdown(markdown, page, config, files):
+    if page.is_homepage:
+        check_front_page(markdown)
     return CODE_OR_LINK.sub(lambda match: rewrite_link(match, page.file, config["repo_url"]), markdown)
 
 

@@ -20,6 +20,7 @@ func TestUndoWhileClientWrites(t *testing.T) {
 	const keys, written, old = 20_000, 5_000, 1_000_000
 	readme, err := os.ReadFile("../../README.md")
 	check(t, err)
+	readme = bytes.ReplaceAll(readme, []byte("\\\n"), nil)
 	command := regexp.MustCompile(`redis-backup restore backups (.*)`).FindSubmatch(readme)[1]
 	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
 	r.follow(v.Addr)

@@ -1,6 +1,7 @@
 package durable
 
 import (
+	"encoding/csv"
 	"fmt"
 	"net"
 	"os"
@@ -23,10 +24,9 @@ const (
 )
 
 var (
-	codeBlock  = regexp.MustCompile("(?s)```(\\w*)\n(.*?)```")
+	codeBlock  = regexp.MustCompile("(?s)```\\w*\n(.*?)```")
 	portNumber = regexp.MustCompile(`\b63[7-9]\d\b`)
-	cliPrompt  = regexp.MustCompile(`(?m)^127\.0\.0\.1:\d+> (.*)\n`)
-	goAddress  = regexp.MustCompile(`Addr: "(.*?)"`)
+	clientURL  = regexp.MustCompile("`(redis://.*?)`")
 	position   = regexp.MustCompile(`[0-9a-f]{40}:\d+`)
 	quoted     = regexp.MustCompile(`".*"`)
 )
@@ -36,6 +36,7 @@ type newcomer struct {
 	t     *testing.T
 	dir   string // the working directory, with the programs in bin/
 	shift int    // added to every port
+	url   string // with which a client reaches the group on three machines
 	group *localGroup
 
 	position string // of the FLUSHALL, as printed by redis-backup log
@@ -53,12 +54,10 @@ func TestReadme(t *testing.T) {
 		port, _ := strconv.Atoi(number)
 		return strconv.Itoa(port + n.shift)
 	})
+	shifted = strings.ReplaceAll(shifted, "\\\n", "")
+	n.url = clientURL.FindStringSubmatch(shifted)[1]
 	for _, block := range codeBlock.FindAllStringSubmatch(shifted, -1) {
-		switch language, code := block[1], block[2]; {
-		case language == "go":
-			for _, address := range goAddress.FindAllStringSubmatch(code, -1) {
-				n.awaitServer(address[1])
-			}
+		switch code := block[1]; {
 		case strings.HasPrefix(code, "$ "): // commands with their output
 			for _, step := range strings.Split("\n"+code, "\n$ ")[1:] {
 				line, output, _ := strings.Cut(step, "\n")
@@ -84,17 +83,16 @@ func (n *newcomer) program(args []string) string { return oracle.Tool(n.t, filep
 func (n *newcomer) run(line, output string) {
 	args := strings.Fields(strings.TrimSuffix(strings.TrimSpace(line), "&"))
 	switch line = strings.Join(args, " "); {
-	case line == "./test/quick", strings.Contains(line, "--raft-nodes"): // this test run, and three machines
+	case line == "./test/quick": // this test run
+	case strings.Contains(line, "--raft-nodes"):
+		n.runOnThreeMachines(line)
 	case line == "go run ./cmd/redis-server":
-		n.start(oracle.Ours(n.t).Path, "--port", strconv.Itoa(defaultPort+n.shift))
+		n.start(oracle.Ours(n.t).Path, "--bind", "127.0.0.1", "--port", strconv.Itoa(defaultPort+n.shift))
 		n.awaitServer(fmt.Sprint("127.0.0.1:", defaultPort+n.shift))
 	case line == "go build -o bin/ ./cmd/...": // package oracle builds each program when it is needed
 	case strings.HasPrefix(line, "bin/redis-server --local-group"):
 		n.group = startLocalGroup(n.t, n.port(args, "--port"))
 		n.group.awaitNumbers(n.t, "kill -9", 1)
-	case args[0] == "bin/redis-server":
-		n.start(oracle.Ours(n.t).Path, args[1:]...)
-		n.awaitServer(fmt.Sprint("127.0.0.1:", n.port(args, "--port")))
 	case args[0] == "bin/redis-console":
 		printed := n.start(n.program(args), append([]string{"--listen", "127.0.0.1:0"}, args[1:]...)...)
 		want, _, _ := strings.Cut(output, "8001")
@@ -110,6 +108,31 @@ func (n *newcomer) run(line, output string) {
 		}
 	default:
 		n.t.Fatalf("the test cannot run README's command %q", line)
+	}
+}
+
+// runOnThreeMachines starts the nodes a, b and c at three loopback addresses, and uses README's URL with each.
+func (n *newcomer) runOnThreeMachines(line string) {
+	hosts := map[string]string{"a": "127.0.0.2", "b": "127.0.0.3", "c": "127.0.0.4"}
+	for name, host := range hosts {
+		line = regexp.MustCompile(`\b`+name+`:`).ReplaceAllString(line, host+":")
+	}
+	reader := csv.NewReader(strings.NewReader(line)) // it treats quotes as a shell does
+	reader.Comma = ' '
+	words, err := reader.Read()
+	if err != nil {
+		n.t.Fatal(err)
+	}
+	for _, host := range hosts {
+		machine := []string{"--bind", host, "--port", strconv.Itoa(defaultPort + n.shift), "--dir", n.t.TempDir()}
+		n.start(oracle.Ours(n.t).Path, append(words[1:], machine...)...)
+	}
+	for _, host := range hosts {
+		url := strings.Replace(n.url, "@a:", "@"+host+":", 1)
+		oracle.Eventually(n.t, url+" accepts a write", func() bool {
+			reply, _ := exec.Command(oracle.Tool(n.t, "redis-cli"), "-u", url, "set", "k", "v").Output()
+			return string(reply) == "OK\n"
+		})
 	}
 }
 
@@ -140,8 +163,6 @@ func (n *newcomer) backup(args []string) {
 		if text, err := run(append(strings.Fields(line), "--server", oracle.Ours(n.t).Path)...); err != nil {
 			n.t.Fatalf("%s: %v\n%s", line, err, text)
 		}
-		_, port, _ := strings.Cut(args[len(args)-1], ":")
-		n.cli([]string{"bin/redis-cli", "-p", port, "hget", "product", "name"}, `"computer"`)
 	}
 }
 
@@ -194,20 +215,10 @@ func (n *newcomer) awaitServer(address string) {
 	})
 }
 
-// cli runs redis-cli, types the commands that follow the prompts in transcript, and compares the replies with the rest.
-func (n *newcomer) cli(args []string, transcript string) {
-	var typed strings.Builder
-	for _, prompt := range cliPrompt.FindAllStringSubmatch(transcript, -1) {
-		typed.WriteString(prompt[1] + "\n")
-	}
-	options := []string{"--no-raw", "-p", strconv.Itoa(n.port(args, "-p"))}
-	cmd := exec.Command(n.program(args), append(options, args[1:]...)...)
-	cmd.Stdin = strings.NewReader(typed.String())
-	got, err := cmd.CombinedOutput()
-	// A TTL of 100 seconds may have counted down.
-	want := regexp.QuoteMeta(cliPrompt.ReplaceAllString(transcript, ""))
-	want = strings.ReplaceAll(want, " 100\n", ` \d+\n`)
-	if err != nil || strings.Contains(string(got), "(error)") || !regexp.MustCompile("^"+want).Match(got) {
-		n.t.Fatalf("%q: %v\ngot:\n%s\nREADME has:\n%s", args, err, got, transcript)
+// cli runs redis-cli, and compares its output with what README shows.
+func (n *newcomer) cli(args []string, want string) {
+	got, err := exec.Command(n.program(args), append([]string{"--no-raw"}, args[1:]...)...).CombinedOutput()
+	if err != nil || strings.Contains(string(got), "(error)") || !strings.HasPrefix(string(got), want) {
+		n.t.Fatalf("%q: %v\ngot:\n%s\nREADME has:\n%s", args, err, got, want)
 	}
 }
