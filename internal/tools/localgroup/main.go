@@ -30,10 +30,10 @@ const (
 // group is a set of nodes that this process supervises.
 type group struct {
 	*options
-	name       string
-	nodes      []*node
-	out        *log.Logger  // for messages to the user
-	lastLeader atomic.Int32 // the index of the node that was last seen leading
+	name         string
+	nodes        []*node
+	out          *log.Logger  // for messages to the user
+	lastAnswered atomic.Int32 // the index of the node to which a client was last relayed
 }
 
 // Main runs a group until the process is interrupted, and returns the exit status. args are the arguments of the
@@ -60,6 +60,9 @@ func Main(args []string, stdout, stderr io.Writer) int {
 // when it returns.
 func run(ctx context.Context, o *options, out *log.Logger) (err error) {
 	dir := o.dir
+	if dir == "" && o.asksForPersistence() {
+		return errors.New("appendonly and save need --dir, because the data is otherwise deleted on exit")
+	}
 	if dir == "" {
 		dir, err = os.MkdirTemp("", "vermilion-group-")
 		if err != nil {
@@ -67,6 +70,9 @@ func run(ctx context.Context, o *options, out *log.Logger) (err error) {
 		}
 		defer os.RemoveAll(dir) //nolint:errcheck // at worst, a temporary directory remains
 		out.Printf("Data and logs are in %s, which is deleted on exit. Use --dir to keep them.", dir)
+	}
+	if path := o.singleServerFile(); path != "" {
+		out.Printf("The group does not load %s. To copy that data in, use redis-migrate.", path)
 	}
 	if o.shards == 0 {
 		err = runGroup(ctx, o, dir, out)
@@ -164,10 +170,9 @@ func (g *group) awaitLeader(ctx context.Context) *node {
 	began, explained := time.Now(), false
 	for ; ctx.Err() == nil; sleep(ctx, pollInterval) {
 		var refusal error
-		for i, n := range g.nodes {
+		for _, n := range g.nodes {
 			info, err := g.raftInfo(n)
 			if info.ServesAsLeader() {
-				g.lastLeader.Store(int32(i))
 				return n
 			}
 			if _, ok := errors.AsType[remote.ReplyError](err); ok {
@@ -187,11 +192,14 @@ func (g *group) awaitLeader(ctx context.Context) *node {
 
 // explainWait tells the user why no leader is announced. refusal is a node's error reply to the question, or nil.
 func (g *group) explainWait(refusal error) {
-	if refusal != nil {
-		g.out.Printf("The nodes do not tell which of them leads (%v). They are asked with masteruser and masterauth, "+
-			"or else with requirepass.", refusal)
+	if refusal == nil {
+		g.out.Printf("No leader is known. The log of the first node ends with:\n%s", g.nodes[0].logTail())
+		return
 	}
-	g.out.Printf("No leader is known. The log of the first node ends with:\n%s", g.nodes[0].logTail())
+	g.out.Printf("The nodes do not tell which of them leads (%v). They are asked with masteruser and masterauth, or "+
+		"else with requirepass. A group that has run before keeps its password and settings. To give it those of "+
+		"this command line, log in as before and run: redis-cli -p %d raft apply settings requirepass",
+		refusal, g.nodes[0].port)
 }
 
 // sleep waits until the time has passed or ctx is canceled.

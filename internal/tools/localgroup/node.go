@@ -139,6 +139,23 @@ func (n *node) logTail() string {
 	return strings.Join(lines[max(0, len(lines)-count):], "\n")
 }
 
+// answers reports whether the node replies to a command, even with an error. The user may have suspended its process,
+// and the kernel would still accept connections for it.
+func (n *node) answers() bool {
+	const timeout = time.Second
+	conn, err := net.DialTimeout("tcp", address(loopback, n.port), timeout)
+	if err != nil {
+		return false
+	}
+	defer conn.Close()
+	_ = conn.SetDeadline(time.Now().Add(timeout)) // fails only if the write does too
+	if _, err := io.WriteString(conn, "PING\r\n"); err != nil {
+		return false
+	}
+	_, err = conn.Read(make([]byte, 256))
+	return err == nil
+}
+
 // connect opens a connection to the node on a port, and logs in. timeout limits each step, unless it is 0.
 func (o *options) connect(port int, timeout time.Duration) (*remote.Conn, error) {
 	raw, err := net.DialTimeout("tcp", address(loopback, port), timeout)

@@ -115,6 +115,23 @@ func checkShared(cfg *config.Config) error {
 	return nil
 }
 
+// asksForPersistence reports whether the options would make a single server keep its data on purpose.
+func (o *options) asksForPersistence() bool {
+	save := o.cfg.Get("save")[0]
+	return o.cfg.Appendonly || (save.Value != "" && save != config.Defaults().Get("save")[0])
+}
+
+// singleServerFile returns the path of the data that a single server has left in o.dir, or "".
+func (o *options) singleServerFile() string {
+	for _, name := range []string{o.cfg.Appenddirname, o.cfg.Dbfilename} {
+		path := filepath.Join(o.dir, name)
+		if _, err := os.Stat(path); o.dir != "" && err == nil {
+			return path
+		}
+	}
+	return ""
+}
+
 // noInput stands in for the standard input, which the nodes use to watch their supervisor.
 type noInput struct{}
 

@@ -63,13 +63,17 @@ func (g *group) dialNode(ctx context.Context, local *net.TCPAddr, remote netip.A
 	ctx, cancel := context.WithTimeout(ctx, 2*restartDelay)
 	defer cancel()
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: local.IP, Zone: local.Zone}}
-	// The last known leader comes first, because the user may have suspended another node.
-	for i := int(g.lastLeader.Load()); ctx.Err() == nil; i++ {
-		target := net.TCPAddr{IP: local.IP, Zone: local.Zone, Port: g.nodes[i%groupSize].proxyPort}
+	for i := int(g.lastAnswered.Load()); ctx.Err() == nil; i++ {
+		index := i % groupSize
+		if !g.nodes[index].answers() {
+			sleep(ctx, pollInterval)
+			continue
+		}
+		g.lastAnswered.Store(int32(index))
+		target := net.TCPAddr{IP: local.IP, Zone: local.Zone, Port: g.nodes[index].proxyPort}
 		if conn, err := dialer.DialContext(ctx, "tcp", target.String()); err == nil {
 			return conn, nil
 		}
-		sleep(ctx, pollInterval)
 	}
 	return nil, ctx.Err()
 }

@@ -136,6 +136,31 @@ func TestLocalGroup(t *testing.T) {
 	g.wantNothingLeft(t, 0)
 }
 
+// The kernel accepts connections for a suspended process, so the relay must not take that for a sign of life.
+func TestLocalGroupWithSuspendedLeader(t *testing.T) {
+	g := startLocalGroup(t, consecutivePorts(t, localGroupPorts))
+	t.Parallel() // only now, so that no other test takes a port in between
+	g.awaitReply(t, "OK", "SET", "k", "v")
+	for _, pid := range g.awaitNumbers(t, "PID", 3) {
+		if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
+			t.Fatal(err)
+		}
+		g.awaitReply(t, "v", "GET", "k")
+		syscall.Kill(pid, syscall.SIGCONT)
+	}
+}
+
+// A user who asks for persistence does not expect a temporary directory.
+func TestLocalGroupNeedsDirForPersistence(t *testing.T) {
+	for _, option := range [][]string{{"--appendonly", "yes"}, {"--save", "60 1"}} {
+		g := startLocalGroup(t, consecutivePorts(t, localGroupPorts), option...)
+		oracle.Eventually(t, "the option is refused", func() bool {
+			output, _ := os.ReadFile(g.output)
+			return strings.Contains(string(output), "need --dir")
+		})
+	}
+}
+
 // The nodes end with their supervisor, and the group continues on other ports, some of which its nodes had before.
 func TestLocalGroupMovesAfterAKill(t *testing.T) {
 	port, dir := consecutivePorts(t, localGroupPorts+1), t.TempDir()
