@@ -4,7 +4,8 @@
 #   from another service   redis://redis:6379, whichever nodes are up
 #   the console            http://localhost:8001
 #
-# There is no password, so the ports are published only to this machine. See docs/getting-started/docker.md.
+# There is no password, so the ports are published only to this machine. A new password or setting reaches an existing
+# group only with RAFT APPLY; see docs/getting-started/docker.md.
 
 name: vermilion
 

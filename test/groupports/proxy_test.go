@@ -131,6 +131,33 @@ func openStream(t *testing.T, link net.Conn) net.Conn {
 	return open()
 }
 
+// An operator adds requirepass and restarts the nodes, which closes a Redis server.
+func TestRestartWithPasswordLeavesNoOpenGroup(t *testing.T) {
+	simulate(t, grouptest.Options{}, func(t *testing.T, g *group) {
+		g.Must(t, "ACL", "SETUSER", "app", "on", ">pw", "~*", "+@all")
+		for _, n := range g.Nodes {
+			n.Stop(t)
+			n.Args = append(n.Args, "--requirepass", "secret")
+			n.Start(t)
+			g.AwaitHealthy(t)
+		}
+		time.Sleep(time.Minute)
+		anonymous := g.dial(g.follower.ProxyAddr)
+		want(t, anonymous, "GET k", "RAFT APPLY requirepass")
+		want(t, anonymous, "CONFIG SET requirepass mine", "DENIED")
+		want(t, anonymous, "AUTH app pw", "OK")
+		want(t, anonymous, "SET k v", "OK")
+
+		g.Must(t, "RAFT", "APPLY", "requirepass")
+		g.Passwords = []string{"secret", ""}
+		want(t, g.dial(g.follower.ProxyAddr), "GET k", "NOAUTH")
+
+		time.Sleep(time.Minute)
+		g.Must(t, "CONFIG", "SET", "requirepass", "")
+		want(t, g.dial(g.follower.ProxyAddr), "SET k v", "OK")
+	})
+}
+
 func TestLeaderJudgesTheClientsAddress(t *testing.T) {
 	options := grouptest.Options{Args: []string{"--enable-debug-command", "local"}}
 	simulate(t, options, func(t *testing.T, g *group) {

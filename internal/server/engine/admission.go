@@ -51,6 +51,7 @@ const (
 	hasOffers        // SlotMap.Uncertain is not empty
 	hasMissedSlots   // SlotMap.Missed is not empty
 	MistakenForShard // a cluster sends clients to this group, which is not its shard; set by any goroutine
+	AwaitsPassword   // this node was started with requirepass, which the group may lack; set by any goroutine
 	actsAsCluster    // the group answers as a cluster; see group_cluster.go
 )
 

@@ -76,14 +76,31 @@ const errStaleUsers = "MASTERDOWN This node is out of touch with its Raft group,
 // refuseIfUsersStale returns the error for a remote client that administers or reads a node whose users may be out of
 // date, or "". The commands that set up a connection, find the leader or report the node's state remain available.
 func (s *Session) refuseIfUsersStale(row *cmdtable.Row) string {
-	administers := s.hasFlag(row, cmdtable.Admin) && row.Flags&cmdtable.Discovery == 0
 	if !s.Loop.Engine.Hooks.Group.HasStaleUsers() || s.IsLocal() || s.IsReplica() {
 		return ""
 	}
-	if administers || s.dataAccess(row) != NoData {
+	if s.administersOrUsesData(row) {
 		return errStaleUsers
 	}
 	return ""
+}
+
+const errLacksPassword = "DENIED This node was started with requirepass, but its Raft group has no password, and a " +
+	"restart does not change that. To set it, run RAFT APPLY requirepass on the node's own host and port."
+
+// refuseWithoutPassword returns the error for a remote client that would have needed the password in requirepass, or
+// "". An operator who adds that parameter and restarts, as with Redis, would otherwise take an open group for closed.
+func (s *Session) refuseWithoutPassword(row *cmdtable.Row) string {
+	isAnonymous := s.User == s.Loop.Engine.Users.Default() && s.User.NoPassword()
+	if isAnonymous && !s.IsLocal() && s.administersOrUsesData(row) {
+		return errLacksPassword
+	}
+	return ""
+}
+
+func (s *Session) administersOrUsesData(row *cmdtable.Row) bool {
+	administers := s.hasFlag(row, cmdtable.Admin) && row.Flags&cmdtable.Discovery == 0
+	return administers || s.dataAccess(row) != NoData
 }
 
 // AcceptsStaleReads reports whether a follower may serve the client's reads. raft-stale-reads is for clients that have

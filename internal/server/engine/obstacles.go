@@ -15,6 +15,7 @@ type Obstacles uint16
 const (
 	notLeading       Obstacles = 1 << iota // this node of a Raft group does not execute the group's commands
 	mistakenForShard                       // this leader would answer in the place of a cluster's lost shard
+	lacksPassword                          // this node was started with a password that its Raft group may lack
 	yielding                               // this master has lost data in a restart
 	OutOfMemory                            // the loop's last eviction could not get below maxmemory
 	DiskError                              // the data cannot be persisted
@@ -56,6 +57,7 @@ func (l *Loop) obstacles() (present Obstacles) {
 	}
 	add(notLeading, active&NotLeader != 0)
 	add(mistakenForShard, active&(MistakenForShard|NotLeader) == MistakenForShard)
+	add(lacksPassword, active&AwaitsPassword != 0)
 	add(yielding, active&Yielding != 0)
 	add(OutOfMemory, active&(HasMaxmemory|ScriptBusy) == HasMaxmemory && l.OverMaxmemory)
 	add(DiskError, active&(RDBFailed|AOFFailed|AOFRepairing) != 0)
@@ -74,6 +76,8 @@ func (s *Session) refusalFor(row *cmdtable.Row, obstacle Obstacles) string {
 		return cmp.Or(hooks.Group.Refuse(s, s.dataAccess(row)), s.refuseIfUsersStale(row))
 	case obstacle == mistakenForShard && s.dataAccess(row) >= ReadsData:
 		return "CLUSTERDOWN This Raft group is not the shard that a cluster expects at this address. See RAFT STATUS."
+	case obstacle == lacksPassword:
+		return s.refuseWithoutPassword(row)
 	case obstacle == yielding:
 		return s.refuseWhileYielding(row)
 	case obstacle == OutOfMemory && s.DeniedOnOOM(row):

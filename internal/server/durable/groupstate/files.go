@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"vermilion/internal/acl"
@@ -18,6 +19,11 @@ type Files struct {
 	settings parameters
 	labels   config.Labels
 	sum      [sha256.Size]byte // of the text from which they were parsed
+}
+
+// RequirePassword reports whether requirepass would give the default user of a single server a password.
+func (f *Files) RequirePassword() bool {
+	return f.access.password != "" && !slices.Contains(f.access.users["default"], "nopass")
 }
 
 // ReadFiles reads this node's files as they are now. If they have not changed, it returns previous, which may be nil.

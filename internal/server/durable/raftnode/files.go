@@ -147,6 +147,21 @@ func (g *Group) execute(r groupstate.Request) (changes []string, err error) {
 	return changes, err
 }
 
+// awaitPassword keeps anonymous clients on other hosts out, if this node's files require a password.
+func (g *Group) awaitPassword() {
+	files, err := g.Shared.ReadFiles(nil)
+	g.engine.Conditions.Set(engine.AwaitsPassword, err == nil && files.RequirePassword())
+}
+
+// endPasswordWait ends awaitPassword once the files and the group agree, so that a command can remove the password.
+func (g *Group) endPasswordWait(files *groupstate.Files) {
+	_ = g.engine.WithGate(func(*keyspace.Worker) { // fails only if the server is stopping
+		if !files.RequirePassword() || !g.engine.Users.Default().NoPassword() {
+			g.engine.Conditions.Set(engine.AwaitsPassword, false)
+		}
+	})
+}
+
 // watchFiles compares the node's files with the group. It logs the differences at the start and after each edit.
 func (g *Group) watchFiles() {
 	const interval = 5 * time.Second
@@ -159,6 +174,7 @@ func (g *Group) watchFiles() {
 		changes := []string{"they cannot be read"} // the error may quote a password
 		if err == nil {
 			changes, _ = g.preview(groupstate.Request{Files: files}) // fails only if the server is stopping
+			g.endPasswordWait(files)
 		}
 		g.unapplied.Store(int64(len(changes)))
 		if len(changes) != 0 && files != last {

@@ -255,6 +255,7 @@ func (g *Group) Start(hasData bool) error {
 	}
 	g.bus.SetCredentials(g.loadKeys(), g.busPasswords())
 	g.Shared.Start()
+	g.awaitPassword()
 	g.space.RenewCursorTag()
 	if g.dir.RemoveRescueFile() == nil { // it may be of any age
 		g.log.Warningf("Ignoring and removing a rescue file. It counts only if it is written while the node runs.")
