@@ -26,7 +26,7 @@ updates:
         patterns: ["*"]
 
   - package-ecosystem: npm
-    directories: [/test/console, /test/interop/frameworks, /test/interop/node]
+    directories: [/test/console, /test/interop/frameworks, /test/interop/node, /test/interop/testdata/guide]
     schedule:
       interval: weekly
     groups:

@@ -5,6 +5,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"vermilion/internal/testutil/oracletest"
@@ -20,12 +21,14 @@ func port(t *testing.T, s *oracle.Server) string {
 	return port
 }
 
-// python returns the interpreter that has Debian's python3-redis, which may not be the first in PATH.
-func python(t *testing.T) string {
+// python returns the interpreter that has Debian's python3-redis and the given modules. It may not be the first in
+// PATH.
+func python(t *testing.T, modules ...string) string {
 	t.Helper()
 	const path = "/usr/bin/python3"
-	if err := exec.Command(path, "-c", "import redis").Run(); err != nil {
-		oracletest.Missing(t, "%s with the module redis (python3-redis) is not installed", path)
+	list := strings.Join(append(modules, "redis"), ", ")
+	if err := exec.Command(path, "-c", "import "+list).Run(); err != nil {
+		oracletest.Missing(t, "%s with Debian's modules %s is not installed", path, list)
 	}
 	return path
 }

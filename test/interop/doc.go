@@ -7,8 +7,11 @@
 // Each client program also runs against Redis, which validates its expectations: Redis 7.0, or Redis 8 for newer
 // commands. The expected output of redis-cli is not stored; it must be the same for both servers.
 //
-// Other tests run the clients in Sentinel mode through the failovers of a Raft group, and BullMQ and Sidekiq through
-// the restart and the replacement of all its nodes.
+// Other tests run the clients in Sentinel mode through the failovers of a Raft group.
+//
+// TestFrameworkGuide takes the settings for job queues and web sessions from docs/guides/frameworks.md, and checks what
+// that page promises in a failover. The moments at which a job can be lost are too short to hit by chance, so a load
+// balancer stops a worker's traffic at a chosen command until the leader has changed.
 //
 // LangChain, LangGraph and redis-om exercise search. Their programs are in a separate directory, frameworks/, because
 // they require an older node-redis.

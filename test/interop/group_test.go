@@ -3,10 +3,8 @@
 package interop
 
 import (
-	"bufio"
 	"context"
 	"fmt"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -26,7 +24,6 @@ const groupPassword = "secret"
 
 func TestRaftGroup(t *testing.T) {
 	dir := installModules(t, "node")
-	t.Run("queues", func(t *testing.T) { testQueuesThroughMaintenance(t, dir) })
 	t.Run("cluster mode", func(t *testing.T) { testClusterClients(t, dir) })
 	for name, address := range map[string]func(*grouptest.Node) string{
 		"data ports":     func(n *grouptest.Node) string { return n.Addr },
@@ -125,62 +122,6 @@ func startWriter(t *testing.T, name string, stop func(), write func(n int) error
 	t.Cleanup(func() {
 		stop()
 		writing.Wait()
-	})
-	return r
-}
-
-// A report collects the lines that a client prints, one for each operation that has succeeded.
-type report struct {
-	name string
-
-	mu    sync.Mutex
-	added []string
-}
-
-func (r *report) add(line string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.added = append(r.added, line)
-}
-
-// lines returns the lines so far.
-func (r *report) lines() []string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return slices.Clip(r.added)
-}
-
-// startProgram runs a client program until the end of the test, and collects its standard output.
-func startProgram(t *testing.T, name string, cmd *exec.Cmd) *report {
-	t.Helper()
-	errorLog, err := os.Create(filepath.Join(t.TempDir(), name))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer errorLog.Close()
-	cmd.Stderr = errorLog
-	out, err := cmd.StdoutPipe()
-	if err == nil {
-		err = cmd.Start()
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := &report{name: name}
-	var reading sync.WaitGroup
-	reading.Go(func() {
-		for lines := bufio.NewScanner(out); lines.Scan(); {
-			r.add(lines.Text())
-		}
-	})
-	t.Cleanup(func() {
-		_ = cmd.Process.Kill() // fails if the program has ended, which the test notices as a lack of progress
-		reading.Wait()
-		_ = cmd.Wait() // reports the signal
-		if t.Failed() {
-			text, _ := os.ReadFile(errorLog.Name())
-			t.Logf("errors of %s:\n%s", name, text[max(0, len(text)-4000):])
-		}
 	})
 	return r
 }

@@ -13,7 +13,8 @@ import (
 
 // A Relay connects clients to servers. Its functions receive the client's IP address, and are called concurrently.
 type Relay struct {
-	// Dial opens a TCP connection to the server for a new client. If it fails, the client is disconnected.
+	// Dial opens a connection to the server for a new client. It must have the method CloseWrite, as a TCP connection
+	// does. If Dial fails, the client is disconnected.
 	Dial func(client netip.Addr) (net.Conn, error)
 	// Hold, if not nil, is called before data or the end of the data is passed on. By blocking, it delays that
 	// direction, as TCP does while a network drops its packets.
