@@ -42,7 +42,7 @@ func testBuilder(t *testing.T, programs string) *builder {
 	for _, p := range linux {
 		b.programs[target{platform: p}] = programs + "/"
 		b.programs[target{platform: p, image: true}] = programs + "/"
-		b.busyBox[p] = busyBox
+		b.busyBox[p] = busyBoxPackage{dir: busyBox, version: "1+b1", source: "1", glibc: "2"}
 	}
 	return b
 }
@@ -178,6 +178,7 @@ func TestBusyBox(t *testing.T) {
 	}
 	oracletest.Program(t, "apt-get")
 	b := testBuilder(t, "")
+	b.release = true
 	clear(b.busyBox)
 	cache := t.TempDir()
 	t.Setenv("XDG_CACHE_HOME", cache)
@@ -186,11 +187,11 @@ func TestBusyBox(t *testing.T) {
 		t.Fatal(err)
 	}
 	for p, want := range map[platform]elf.Machine{linux[0]: elf.EM_X86_64, linux[1]: elf.EM_AARCH64} {
-		dir, err := b.unpackBusyBox(p)
+		unpacked, err := b.unpackBusyBox(p)
 		if err != nil {
 			t.Fatal(err)
 		}
-		program, err := elf.NewFile(strings.NewReader(read(t, dir, "bin/busybox")))
+		program, err := elf.NewFile(strings.NewReader(read(t, unpacked.dir, "bin/busybox")))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -200,9 +201,10 @@ func TestBusyBox(t *testing.T) {
 	}
 }
 
-// Without apt the image is left out, but a package with other contents stops the build.
+// Without apt the image is left out, but a package with other contents stops a release.
 func TestBusyBoxIsRefused(t *testing.T) {
 	b := testBuilder(t, "")
+	b.release = true
 	clear(b.busyBox)
 	programs := t.TempDir()
 	t.Setenv("PATH", programs)
@@ -218,6 +220,46 @@ func TestBusyBoxIsRefused(t *testing.T) {
 	_, err := b.unpackBusyBox(linux[0])
 	if err == nil || errors.Is(err, errNoBusyBox) || !strings.Contains(err.Error(), "SHA-256") {
 		t.Errorf("with another package: %v", err)
+	}
+}
+
+// When Debian has replaced the pinned package, a build that is not a release uses the new one and records its versions.
+func TestBusyBoxIsReplaced(t *testing.T) {
+	oracletest.Program(t, "dpkg-deb")
+	const control = `Package: busybox-static
+Version: 1:9-1+b2
+Source: busybox (1:9-1)
+Built-Using: glibc (= 8-3)
+Architecture: amd64
+Maintainer: Nobody <nobody@example.com>
+Description: a later version
+`
+	const apt = `#!/bin/sh
+		case $* in
+		*download*=*) exit 100 ;;
+		*download*) dpkg-deb --nocheck --build "${0%/*}/package" busybox-static_9_amd64.deb ;;
+		esac`
+	dir := t.TempDir()
+	files := fstest.MapFS{
+		"package/DEBIAN/control": {Data: []byte(control)},
+		"apt-get":                {Data: []byte(apt), Mode: 0o755},
+	}
+	if err := os.CopyFS(dir, files); err != nil {
+		t.Fatal(err)
+	}
+	b := testBuilder(t, "")
+	clear(b.busyBox)
+	t.Setenv("PATH", dir+string(filepath.ListSeparator)+os.Getenv("PATH"))
+	t.Setenv("HOME", t.TempDir())
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	unpacked, err := b.unpackBusyBox(linux[0])
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"busybox-static 1:9-1+b2.\n", "busybox=1:9-1 glibc=8-3\n"} {
+		if notice := string(unpacked.notice()); !strings.Contains(notice, want) {
+			t.Errorf("the notice lacks %q:\n%s", want, notice)
+		}
 	}
 }
 

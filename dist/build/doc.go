@@ -18,10 +18,11 @@
 // third-party code that is linked in. The deb and rpm packages also contain manual pages generated from --help, and the
 // files under dist/root at the same paths. To add a systemd service, add its unit there.
 //
-// The image also has the files under dist/image, and Debian 12's static BusyBox, which apt downloads from the machine's
-// own sources and which is pinned by its hash. Where apt does not offer that package, the build says so and leaves the
-// images out, unless it is a release. The repository's Dockerfile gets the same files with -layer.
+// The image also has the files under dist/image, Go's time zone database, and Debian 12's static BusyBox, which apt
+// downloads from the machine's own sources. A release needs the version that is pinned by its hash. Other builds take
+// the version that Debian offers, unless the pinned one is cached, and leave the images out if there is none. The image
+// and the SBOM record the version. The repository's Dockerfile gets the same files with -layer.
 //
-// The build is reproducible: the same commit and Go version produce the same bytes on any machine. All timestamps are
-// the commit time, or SOURCE_DATE_EPOCH if it is set.
+// The build is reproducible: the same commit and versions of Go and BusyBox produce the same bytes on any machine. All
+// timestamps are the commit time, or SOURCE_DATE_EPOCH if it is set.
 package main

@@ -2,11 +2,13 @@ package main
 
 import (
 	"archive/tar"
+	"archive/zip"
 	"bytes"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -25,7 +27,8 @@ import (
 // so existing volumes can be reused.
 const imageUser = 999
 
-// image writes the container image for a platform. It has the programs, BusyBox and the files under dist/image.
+// image writes the container image for a platform. It has the programs, BusyBox, the time zones and the files under
+// dist/image.
 func (b *builder) image(p platform) error {
 	img, err := b.imageFor(p)
 	if err != nil {
@@ -107,7 +110,7 @@ func (b *builder) imageFor(p platform) (v1.Image, error) {
 	config.Architecture = p.arch
 	config.Created = v1.Time{Time: b.time}
 	// The Dockerfile repeats these settings, and test/containers compares the two images. There is no user, because the
-	// entry point needs root to take over /data.
+	// entry point needs root to take over the working directory.
 	config.Config = v1.Config{
 		Entrypoint:   []string{"docker-entrypoint.sh"},
 		Cmd:          []string{"redis-server"},
@@ -151,20 +154,57 @@ func (b *builder) imageFiles(p platform) ([]byte, error) {
 	t := archive{tar.NewWriter(&data), b.time}
 	const docs, busyBoxDocs = "usr/share/doc/vermilion/", "usr/share/doc/busybox-static/"
 	err = errors.Join(
-		// Any user can write to a new volume, which takes its owner and mode from here.
-		t.add(tar.Header{Name: "data/", Typeflag: tar.TypeDir, Mode: 0o1777, Uid: imageUser, Gid: imageUser}),
-		t.add(tar.Header{Name: "tmp/", Typeflag: tar.TypeDir, Mode: 0o1777}),
+		addImageDirectories(t),
+		b.addTimeZones(t),
 		t.addTree(filepath.Join(b.root, "dist", "image"), ""),
 		t.addTree(programs, "usr/local/bin"),
 		t.addFile(filepath.Join(b.root, "LICENSE"), docs+"copyright"),
 		t.addBytes(docs+noticesFile, notices),
-		t.addFile(filepath.Join(busyBox, "bin", "busybox"), "usr/bin/busybox"),
-		t.addFile(filepath.Join(busyBox, busyBoxDocs, "copyright"), busyBoxDocs+"copyright"),
-		t.addBytes(busyBoxDocs+"SOURCE", []byte(busyBoxNotice)),
+		t.addFile(filepath.Join(busyBox.dir, "bin", "busybox"), "usr/bin/busybox"),
+		t.addFile(filepath.Join(busyBox.dir, busyBoxDocs, "copyright"), busyBoxDocs+"copyright"),
+		t.addBytes(busyBoxDocs+"SOURCE", busyBox.notice()),
 		addImageLinks(t),
 		t.Close(),
 	)
 	return data.Bytes(), err
+}
+
+// addImageDirectories adds /data, and the standard directories in which configuration files and mounts expect to put
+// things.
+func addImageDirectories(t archive) error {
+	errs := []error{
+		// Any user can write to a new volume, which takes its owner and mode from here.
+		t.add(tar.Header{Name: "data/", Typeflag: tar.TypeDir, Mode: 0o1777, Uid: imageUser, Gid: imageUser}),
+		t.add(tar.Header{Name: "tmp/", Typeflag: tar.TypeDir, Mode: 0o1777}),
+	}
+	for _, name := range []string{"run/", "usr/local/etc/", "var/", "var/lib/", "var/log/"} {
+		errs = append(errs, t.add(tar.Header{Name: name, Typeflag: tar.TypeDir, Mode: 0o755}))
+	}
+	return errors.Join(append(errs, t.addLink("var/run", "../run"))...)
+}
+
+// addTimeZones adds Go's copy of the time zone database, for the variable TZ. Unlike the build tag timetzdata, the
+// files also serve BusyBox, and do not require every package to be compiled a second time.
+func (b *builder) addTimeZones(t archive) error {
+	goroot, err := output(b.root, "go", "env", "GOROOT")
+	if err != nil {
+		return err
+	}
+	zones, err := zip.OpenReader(filepath.Join(goroot, "lib", "time", "zoneinfo.zip"))
+	if err != nil {
+		return fmt.Errorf("reading the time zones: %w", err)
+	}
+	defer zones.Close() //nolint:errcheck // the file is only read
+	for _, zone := range zones.File {
+		data, err := fs.ReadFile(zones, zone.Name)
+		if err != nil {
+			return fmt.Errorf("reading the time zones: %w", err)
+		}
+		if err := t.addBytes("usr/share/zoneinfo/"+zone.Name, data); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // addImageLinks adds the other names of the image's programs.

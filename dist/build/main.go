@@ -68,6 +68,7 @@ func run(opts options) error {
 	defer os.RemoveAll(work) //nolint:errcheck // at worst, a temporary directory remains
 	out := cmp.Or(opts.out, filepath.Join(src.root, "bin", "packages"))
 	b := newBuilder(src, out, work)
+	b.release = opts.tag != ""
 	if opts.layer != "" {
 		return b.writeLayer(opts.layer)
 	}
@@ -125,15 +126,16 @@ func parsePlatforms(only string) ([]platform, error) {
 type builder struct {
 	source
 	out, work string
-	programs  map[target]string   // directories of the compiled programs
-	busyBox   map[platform]string // directories of the unpacked BusyBox packages
-	notices   map[platform][]byte // cached results of thirdPartyNotices
+	release   bool                        // the build is for a tag
+	programs  map[target]string           // directories of the compiled programs
+	busyBox   map[platform]busyBoxPackage // cached results of unpackBusyBox
+	notices   map[platform][]byte         // cached results of thirdPartyNotices
 }
 
 func newBuilder(src source, out, work string) *builder {
 	return &builder{
 		source: src, out: out, work: work,
-		programs: map[target]string{}, busyBox: map[platform]string{}, notices: map[platform][]byte{},
+		programs: map[target]string{}, busyBox: map[platform]busyBoxPackage{}, notices: map[platform][]byte{},
 	}
 }
 
@@ -158,7 +160,7 @@ func (b *builder) build(wanted []platform, opts options) error {
 			return fmt.Errorf("packages for %s: %w", p, err)
 		}
 		switch err := b.image(p); {
-		case errors.Is(err, errNoBusyBox) && opts.tag == "": // the other artifacts can be built on any system
+		case errors.Is(err, errNoBusyBox) && !b.release: // the other artifacts can be built on any system
 			fmt.Fprintf(os.Stderr, "build: no image for %s; use the Dockerfile instead: %v\n", p, err)
 		case err != nil:
 			return fmt.Errorf("image for %s: %w", p, err)

@@ -94,8 +94,8 @@ func (b *builder) writeSBOM(built []platform) error {
 		doc.Relationships = append(doc.Relationships, spdxRelationship{product, "CONTAINS", id})
 	}
 	for _, p := range built {
-		if b.busyBox[p] != "" {
-			doc.addBusyBox(product, p.arch)
+		if unpacked, ok := b.busyBox[p]; ok {
+			doc.addBusyBox(product, p.arch, unpacked)
 		}
 	}
 	text, err := json.MarshalIndent(doc, "", "\t")
@@ -106,19 +106,19 @@ func (b *builder) writeSBOM(built []platform) error {
 }
 
 // addBusyBox records that the element with the ID parent contains BusyBox for an architecture.
-func (d *spdxDocument) addBusyBox(parent, arch string) {
+func (d *spdxDocument) addBusyBox(parent, arch string, p busyBoxPackage) {
 	purl := func(name, version, arch string) []spdxExternal {
 		const format = "pkg:deb/debian/%s@%s?arch=%s&distro=debian-12"
 		return []spdxExternal{{"PACKAGE-MANAGER", "purl", fmt.Sprintf(format, name, url.QueryEscape(version), arch)}}
 	}
 	busyBox := spdxPackage{
-		ID: "SPDXRef-busybox-" + arch, Name: "busybox-static", Version: busyBoxVersion, Download: "NOASSERTION",
-		License: "GPL-2.0-only", References: purl("busybox-static", busyBoxVersion, arch),
+		ID: "SPDXRef-busybox-" + arch, Name: "busybox-static", Version: p.version, Download: "NOASSERTION",
+		License: "GPL-2.0-only", References: purl("busybox-static", p.version, arch),
 		Comment: "Only in the container image for " + arch + ".",
 	}
 	glibc := spdxPackage{
-		ID: "SPDXRef-glibc-" + arch, Name: "glibc", Version: glibcSource, Download: "NOASSERTION",
-		License: "LGPL-2.1-or-later", References: purl("glibc", glibcSource, "source"),
+		ID: "SPDXRef-glibc-" + arch, Name: "glibc", Version: p.glibc, Download: "NOASSERTION",
+		License: "LGPL-2.1-or-later", References: purl("glibc", p.glibc, "source"),
 	}
 	d.Packages = append(d.Packages, busyBox, glibc)
 	d.Relationships = append(d.Relationships,
