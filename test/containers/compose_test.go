@@ -121,7 +121,8 @@ func checkSameImage(t *testing.T, a, b string) {
 			format += fmt.Sprintf("%s {{json (index .Config %[1]q)}}\n", field)
 		}
 		settings := docker(t, "inspect", "--format", format, image)
-		files := docker(t, "run", "--rm", image, "sh", "-c", "stat -c '%N %u:%g %a' $(find /bin /data /etc /tmp /usr)")
+		const list = "stat -c '%N %u:%g %a' $(find /bin /data /etc /run /tmp /usr /var)"
+		files := docker(t, "run", "--rm", image, "sh", "-c", list)
 		return strings.Split(settings+"\n"+files, "\n")
 	}
 	images := map[string][]string{a: describe(a), b: describe(b)}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+	"time"
 )
 
 // startService starts the image as the service "redis" with the given lines of YAML. The project's directory has the
@@ -83,12 +84,26 @@ var settings = []setting{
 		volumes: ["data:/data"]`},
 	{name: "no capabilities", yaml: "cap_drop: [ALL]", ids: rootIDs},
 	{name: "Valkey's names", ids: redisIDs, parameter: "hz 20", yaml: `
-		command: /usr/local/bin/valkey-server
+		command: valkey-server
 		environment: {VALKEY_EXTRA_FLAGS: "--bind * --hz 20"}
 		healthcheck: {test: [CMD-SHELL, "[ $$(valkey-cli ping) = PONG ]"], interval: 1s, start_period: 3m}`},
 	{name: "local group", ids: redisIDs, login: "-a secret", yaml: `
 		command: --local-group --dir /data --requirepass secret
 		healthcheck: {test: "redis-cli -a secret dbsize | grep '^[0-9]'", interval: 1s, start_period: 3m}`},
+	{name: "working directory", ids: redisIDs, parameter: "dir /var/lib/redis", yaml: `
+		command: --appendonly yes
+		working_dir: /var/lib/redis
+		volumes: ["./new:/var/lib/redis"]`},
+	{name: "full path and a private file", ids: rootIDs, parameter: "hz 20", yaml: `
+		command: sh -c "umask 77; touch /a.conf; exec docker-entrypoint.sh /usr/local/bin/redis-server /a.conf"
+		environment: {VALKEY_EXTRA_FLAGS: "--hz 20"}`},
+	{name: "socket volume", ids: redisIDs, yaml: `
+		command: --unixsocket /var/run/redis/redis.sock
+		volumes: ["data:/data", "data:/run/redis"]`},
+	{name: "standard directories", ids: rootIDs, yaml: `
+		command: sh -c "touch /usr/local/etc/redis.conf && exec redis-server --dir /var/lib --logfile /var/log/redis"`},
+	{name: "users of the host", ids: "105 110", yaml: `volumes: ["./passwd:/etc/passwd:ro"]`, files: map[string]string{
+		"passwd": "root:x:0:0::/root:/bin/bash\nredis:x:105:110::/var/lib/redis:/usr/sbin/nologin\n"}},
 	{name: "SKIP_DROP_PRIVS", yaml: "environment: {SKIP_DROP_PRIVS: 1}", ids: rootIDs},
 }
 
@@ -129,11 +144,40 @@ func TestExplicitProtectedMode(t *testing.T) {
 	}
 }
 
+// Sentinel can rewrite a mounted file that does not belong to the user redis.
 func TestSentinel(t *testing.T) {
-	p := startService(t, `command: valkey-sentinel /data/sentinel.conf --port 6379
-		volumes: ["./state:/data"]`, map[string]string{"state/sentinel.conf": ""})
-	if got := p.cli("role"); got != "sentinel" {
-		t.Errorf("ROLE: %s", got)
+	for name, command := range map[string]string{
+		"Redis":  "redis-sentinel /etc/redis/sentinel.conf",
+		"Valkey": "valkey-sentinel /etc/redis/sentinel.conf",
+		"option": "redis-server /etc/redis/sentinel.conf --sentinel",
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := startService(t, "command: "+command+"\nvolumes: ['./state:/etc/redis']",
+				map[string]string{"state/sentinel.conf": "port 6379\n"})
+			if got := p.cli("sentinel flushconfig"); got != "OK" {
+				t.Errorf("SENTINEL FLUSHCONFIG: %s", got)
+			}
+		})
+	}
+}
+
+func TestTimeZone(t *testing.T) {
+	needDocker(t)
+	zone, err := time.LoadLocation("Asia/Tokyo")
+	if err != nil {
+		t.Fatal(err)
+	}
+	before := time.Now().Truncate(time.Second)
+	p := startService(t, "environment: {TZ: Asia/Tokyo}", nil)
+	p.awaitLog("redis", "Ready to accept")
+	const layout = "02 Jan 2006 15:04:05"
+	_, line, _ := strings.Cut(docker(t, "logs", p.container("redis")), " ")
+	logged, err := time.ParseInLocation(layout, line[:len(layout)], zone)
+	if err != nil || logged.Before(before) || logged.After(time.Now()) {
+		t.Errorf("the log starts at %v (%v), but the test at %v", logged, err, before.In(zone))
+	}
+	if got := p.exec("redis", "date +%z"); got != "+0900" {
+		t.Errorf("date has the offset %s", got)
 	}
 }
 
@@ -154,9 +198,8 @@ func TestUnwritableData(t *testing.T) {
 	}
 }
 
-func TestOnlyDataIsTakenOver(t *testing.T) {
+func TestOnlyWorkingDirectoryIsTakenOver(t *testing.T) {
 	p := startService(t, `command: sh -c "ln -s /other /other/file /data && exec docker-entrypoint.sh redis-server"
-		working_dir: /other
 		volumes: ["./data:/data", "./other:/other"]`, map[string]string{"data/dir/file": "", "other/file": ""})
 	p.awaitLog("redis", "Ready to accept")
 	for name, want := range map[string]uint32{"data": 999, "data/dir/file": 999, "other": 0, "other/file": 0} {
@@ -167,6 +210,17 @@ func TestOnlyDataIsTakenOver(t *testing.T) {
 		if got := info.Sys().(*syscall.Stat_t).Uid; got != want {
 			t.Errorf("%s belongs to %d, want %d", name, got, want)
 		}
+	}
+}
+
+func TestSystemIsNotTakenOver(t *testing.T) {
+	needDocker(t)
+	const script = `for dir in / /bin /etc /run /tmp /usr /usr/local /usr/local/bin /var; do
+			cd $dir && docker-entrypoint.sh redis-server --version >/dev/null
+		done
+		find / -xdev -user redis ! -path /data`
+	if changed := docker(t, "run", "--rm", release, "sh", "-ec", script); changed != "" {
+		t.Errorf("these files belong to the user redis:\n%s", changed)
 	}
 }
 

@@ -21,18 +21,31 @@ set -f
 # shellcheck disable=SC2086
 set -- "$@" ${VALKEY_EXTRA_FLAGS-}
 
+# As in the images of Redis 7 and Valkey, only the server's bare name changes the user. Sentinel stays root however it
+# is started, because it rewrites its configuration file, which usually belongs to a user of the host.
+case "$* " in
+*' --sentinel '*) exec "$@" ;;
+'redis-server '* | 'valkey-server '*) ;;
+*) exec "$@" ;;
+esac
 if [ "$(id -u)" != 0 ] || [ -n "${SKIP_DROP_PRIVS-}" ]; then
 	exec "$@"
 fi
-if ! su redis -c true; then
-	echo "${0##*/}: running as root, because changing the user needs the capabilities SETUID and SETGID" >&2
+# The shell is named because a mounted /etc/passwd may give the user none. If su fails, it prints the reason.
+if ! su -s /bin/sh redis -c true; then
+	echo "${0##*/}: running as root; changing the user needs the user redis and the capabilities SETUID and SETGID" >&2
 	exec "$@"
 fi
-# Symbolic links are not followed, so nothing outside /data changes. A failure is not fatal, because the files may be
-# writable anyway, and the server reports it if they are not.
-if [ -z "${SKIP_FIX_PERMS-}" ] && ! find /data ! -user redis -exec chown -h redis {} +; then
-	echo "${0##*/}: could not give all of /data to the user redis" >&2
+
+# The working directory is the server's default dir. The system's own directories keep their owner.
+case $(pwd -P) in
+/ | /dev | /etc | /proc | /run | /sys | /tmp | /usr | /usr/bin | /usr/local | /usr/local/bin | /var) SKIP_FIX_PERMS=1 ;;
+esac
+# Symbolic links are not followed, so nothing outside the directory changes. A failure is not fatal, because the files
+# may be writable anyway, and the server reports it if they are not.
+if [ -z "${SKIP_FIX_PERMS-}" ] && ! find . ! -user redis -exec chown -h redis {} +; then
+	echo "${0##*/}: could not give all of $PWD to the user redis" >&2
 fi
 # BusyBox's su does not fork.
 # shellcheck disable=SC2016 # the inner shell expands the arguments
-exec su redis -c 'exec "$0" "$@"' -- "$@"
+exec su -s /bin/sh redis -c 'exec "$0" "$@"' -- "$@"
