@@ -40,6 +40,7 @@
 //
 // Before each read, a connection's unconsumed input is copied to the start of the loop's shared 64 KiB buffer, and the
 // new bytes are read in behind it. Between reads, a connection has a private buffer only if it has incomplete input.
+// The loop keeps large private buffers for reuse until its next tick (spare.go).
 //
 // If [Conn.Want] announces a large argument, the private buffer is allocated once at that size and the kernel copies
 // directly into it; on Linux the read waits until all of it has arrived (lowwater_linux.go). The handler can supply

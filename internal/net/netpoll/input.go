@@ -5,8 +5,7 @@ import "time"
 const (
 	sharedSize        = 64 << 10 // size of a loop's shared read buffer
 	maxSharedLeftover = sharedSize / 2
-	maxRead           = 1 << 20  // maximum bytes read from one connection per turn (event loop iteration)
-	maxSpareInput     = 16 << 20 // largest private buffer that a loop keeps for reuse until its next tick
+	maxRead           = 1 << 20 // maximum bytes read from one connection per turn (event loop iteration)
 )
 
 // readBuffer returns the buffer for the next read. The buffer starts with the connection's unconsumed input, whose
@@ -91,19 +90,12 @@ func (l *Loop) replaceInput(c *Conn, data []byte, n int) {
 	c.input = in
 }
 
-// newInput returns an empty input buffer with a capacity of at least n bytes. It does not reuse a much larger buffer,
-// because the whole capacity counts as the memory of the client, which could then be evicted.
+// newInput returns an empty input buffer with a capacity of at least n bytes.
 func (l *Loop) newInput(n int) []byte {
-	switch {
-	case n <= blockSize:
+	if n <= blockSize {
 		return newBlock()
-	case n <= cap(l.spare) && cap(l.spare) <= n+n/2:
-		b := l.spare[:0]
-		l.spare = nil
-		return b
-	default:
-		return make([]byte, 0, n)
 	}
+	return l.spare.take(n)
 }
 
 // freeInput releases or recycles the input buffer of c.
@@ -116,8 +108,8 @@ func (l *Loop) freeInput(c *Conn) {
 		release()
 	case cap(b) <= blockSize:
 		freeBlock(b)
-	case cap(b) <= maxSpareInput && cap(b) > cap(l.spare):
-		l.spare = b
+	default:
+		l.spare.put(b)
 	}
 }
 

@@ -38,8 +38,8 @@ type Loop struct {
 	open     int          // number of connections in conns
 	assigned atomic.Int64 // connections assigned to this loop since the last Poll.Share; see pickLoop
 
-	shared []byte // the read buffer
-	spare  []byte // a private input buffer kept for reuse, or nil
+	shared []byte       // the read buffer
+	spare  spareBuffers // private input buffers kept for reuse
 
 	receiveBuf        []byte // passed to UseReceiveBuffer during the current call of Data
 	releaseReceiveBuf func()

@@ -227,10 +227,10 @@ func (l *Loop) sendTurn() {
 	}
 }
 
-// trimBuffers frees the spare input buffer, and the enlarged turn buffers that have been mostly unused since the last
+// trimBuffers frees the spare input buffers, and the enlarged turn buffers that have been mostly unused since the last
 // call. It reports whether an enlarged buffer remains. It is called on every tick.
 func (l *Loop) trimBuffers() (enlarged bool) {
-	l.spare = nil
+	l.spare = spareBuffers{}
 	for i := range l.turn {
 		t := &l.turn[i]
 		if cap(t.buf) > turnBufSize && t.peak < cap(t.buf)/4 && len(t.buf) == 0 && t.conn == nil {
