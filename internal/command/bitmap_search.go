@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"encoding/binary"
 	"math"
 	"math/bits"
@@ -212,12 +213,20 @@ func bitrangeintarray(c *Ctx) {
 	c.SetArray(mark, int(n))
 }
 
+// Blocks of equal bits. findBit skips them with a byte comparison, which the standard library implements with SIMD.
+var (
+	clearBlock = bytes.Repeat([]byte{0x00}, 256)
+	setBlock   = bytes.Repeat([]byte{0xFF}, 256)
+)
+
 // findBit returns the offset of the first bit in the range [from, to] of b that is set (or clear, if wantSet is false).
 // It returns -1 if there is no such bit.
 func findBit(b []byte, from, to int64, wantSet bool) int64 {
 	flip := uint64(0) // XOR mask that turns the wanted bits into ones
+	unwanted := clearBlock
 	if !wantSet {
 		flip = ^flip
+		unwanted = setBlock
 	}
 	b = b[:to>>3+1]
 	i := int(from >> 3)
@@ -225,12 +234,8 @@ func findBit(b []byte, from, to int64, wantSet bool) int64 {
 		return posWithin(i*8+bits.LeadingZeros8(head), to)
 	}
 	i++
-	for ; i+32 <= len(b); i += 32 {
-		w := b[i : i+32]
-		if (binary.BigEndian.Uint64(w)^flip)|(binary.BigEndian.Uint64(w[8:])^flip)|
-			(binary.BigEndian.Uint64(w[16:])^flip)|(binary.BigEndian.Uint64(w[24:])^flip) != 0 {
-			break
-		}
+	for bytes.HasPrefix(b[i:], unwanted) {
+		i += len(unwanted)
 	}
 	for ; i+8 <= len(b); i += 8 {
 		if w := binary.BigEndian.Uint64(b[i:]) ^ flip; w != 0 {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"bytes"
+	"fmt"
 	"math/big"
 	"math/rand/v2"
 	"testing"
@@ -119,7 +120,7 @@ func TestBitfieldOverflow(t *testing.T) {
 func TestBitRanges(t *testing.T) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+7, 8))
 	for range 20_000 {
-		b := bytes.Repeat([]byte{byte(rng.IntN(2)) * 0xFF}, 1+rng.IntN(100))
+		b := bytes.Repeat([]byte{byte(rng.IntN(2)) * 0xFF}, 1+rng.IntN(1+rng.IntN(5*len(clearBlock))))
 		for range rng.IntN(3) {
 			b[rng.IntN(len(b))] ^= 1 << rng.IntN(8)
 		}
@@ -201,4 +202,19 @@ func bitopModel(op string, keys []string, values map[string][]byte) []byte {
 		}
 	}
 	return out
+}
+
+// BenchmarkFindBit searches for a bit behind gaps of various lengths.
+func BenchmarkFindBit(b *testing.B) {
+	for _, gap := range []int64{4, 100, 400, 5000, 2 << 20} {
+		b.Run(fmt.Sprintf("gap=%d", gap), func(b *testing.B) {
+			bitmap := bytes.Repeat([]byte{0}, 4<<20)
+			bitmap[gap] = 0x80
+			for b.Loop() {
+				if findBit(bitmap, 0, int64(len(bitmap))*8-1, true) != gap*8 {
+					b.Fatal("wrong position")
+				}
+			}
+		})
+	}
 }
