@@ -67,8 +67,10 @@ func Count(b []byte) (uint64, error) {
 		return s.Count(), nil
 	}
 	var h histogram
-	err := eachRun(b, func(_ int, r run) { h[r.value] += r.n })
-	return h.estimate(), err
+	if err := countSparse(&h, b[headerSize:]); err != nil {
+		return 0, err
+	}
+	return h.estimate(), nil
 }
 
 // histogram counts the registers by value.

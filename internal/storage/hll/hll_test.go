@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"math/rand/v2"
+	"strconv"
 	"testing"
 
 	"vermilion/internal/testutil/campaign"
@@ -89,6 +90,30 @@ func FuzzValue(f *testing.F) {
 	})
 }
 
+// FuzzCountSparse compares countSparse with a walk over the decoded runs. Equal histograms give equal estimates.
+func FuzzCountSparse(f *testing.F) {
+	b := New()
+	for i := range 1500 {
+		b, _, _ = Add(b, []byte(strconv.Itoa(i)), 3000)
+		if i%100 == 0 {
+			runs := bytes.Clone(b[headerSize:])
+			f.Add(runs)
+			f.Add(runs[1:])           // too few registers
+			f.Add(append(runs, 0x00)) // too many
+		}
+	}
+	f.Add([]byte{0xff, 0x7f, 0xfb}) // the highest value
+	f.Add([]byte{0x40, 0xfe, 0x7f}) // the last run is truncated
+	f.Fuzz(func(t *testing.T, runs []byte) {
+		var got, want histogram
+		wantErr := eachRun(append(New()[:headerSize], runs...), func(_ int, r run) { want[r.value] += r.n })
+		err := countSparse(&got, runs)
+		if (err == nil) != (wantErr == nil) || (err == nil && got != want) {
+			t.Errorf("got %v, %v, want %v, %v", got, err, want, wantErr)
+		}
+	})
+}
+
 func BenchmarkAdd(b *testing.B) {
 	for name, sparseMax := range map[string]int{"sparse": 3000, "dense": 0} {
 		b.Run(name, func(b *testing.B) {
@@ -108,9 +133,16 @@ func BenchmarkAdd(b *testing.B) {
 }
 
 func BenchmarkCount(b *testing.B) {
-	v, _ := ToDense(New())
-	for b.Loop() {
-		Count(v)
+	for _, elements := range []int{100, 1500, 20_000, 1_000_000} { // the first two sketches are sparse
+		b.Run(strconv.Itoa(elements), func(b *testing.B) {
+			v := New()
+			for i := range elements {
+				v, _, _ = Add(v, []byte(strconv.Itoa(i)), 3000)
+			}
+			for b.Loop() {
+				Count(v)
+			}
+		})
 	}
 }
 

@@ -154,12 +154,34 @@ func mergeSparse(s *Set, p []byte) error {
 	return nil
 }
 
-// runLengths maps the first byte of a run to its number of registers. A second byte must be added to that number.
-var runLengths = func() (lengths [256]uint16) {
-	for c := range lengths {
-		lengths[c] = uint16(runAt([]byte{byte(c)}).n)
+// countSparse adds the registers of the runs in p to h. It returns ErrCorrupt unless the runs cover exactly all
+// registers. Like findRun, it decodes the runs itself for speed.
+func countSparse(h *histogram, p []byte) error {
+	total := 0
+	for at := 0; at < len(p) && total <= registers; at++ {
+		c := p[at]
+		n := int(runLengths[c])
+		if c&0xc0 == 0x40 && at+1 < len(p) { // a two-byte run
+			at++
+			n += int(p[at])
+		}
+		h[runValues[c]] += n
+		total += n
 	}
-	return lengths
+	if total != registers {
+		return ErrCorrupt
+	}
+	return nil
+}
+
+// runLengths and runValues map the first byte of a run to its number of registers and to their value. A second byte
+// must be added to that number.
+var runLengths, runValues = func() (lengths [256]uint16, values [256]uint8) {
+	for c := range lengths {
+		r := runAt([]byte{byte(c)})
+		lengths[c], values[c] = uint16(r.n), r.value
+	}
+	return lengths, values
 }()
 
 // raiseDense converts a sparse sketch to dense and then calls raise.
