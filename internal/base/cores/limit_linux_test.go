@@ -3,7 +3,9 @@ package cores
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
+	"testing/fstest"
 	"time"
 )
 
@@ -53,6 +55,25 @@ func TestLimit(t *testing.T) {
 		}
 		if got := cgroupLimit(root, 4); got != c.want {
 			t.Errorf("%s: the limit is %v cores, want %v", c.name, got, c.want)
+		}
+	}
+}
+
+// TestUsable checks that a quota is rounded up, and counts only if it is lower than the number of CPUs.
+func TestUsable(t *testing.T) {
+	for quota, want := range map[string]int{
+		"50000": 1, "100000": 1, "110000": min(2, runtime.NumCPU()), "max": runtime.NumCPU(),
+	} {
+		root := t.TempDir()
+		files := fstest.MapFS{
+			"proc/self/cgroup":      {Data: []byte("0::/\n")},
+			"sys/fs/cgroup/cpu.max": {Data: []byte(quota + " 100000\n")},
+		}
+		if err := os.CopyFS(root, files); err != nil {
+			t.Fatal(err)
+		}
+		if got := readUsable(root); got != want {
+			t.Errorf("quota %s: %d usable cores, want %d", quota, got, want)
 		}
 	}
 }

@@ -16,5 +16,8 @@ func Contended() bool { return true }
 // Throttle does nothing, because CPU quotas are only detected on Linux.
 func Throttle() {}
 
+// Usable returns the number of CPUs on which the process may run.
+func Usable() int { return runtime.NumCPU() }
+
 // LowerPriority does nothing, because thread priorities are only set on Linux.
 func LowerPriority() {}
