@@ -102,8 +102,8 @@ type Config struct {
 	Databases                           int           // number of databases
 	Hz                                  int           // cron runs per second, clamped to 1..500
 	DynamicHz                           bool          // raise hz with the number of clients
-	IoThreads                           int           // number of event loops; 0 = automatic, see AutoIoThreads
-	IoThreadsAlwaysActive               bool          // use all threads regardless of load
+	IoThreads                           int           // most event loops; 0 = automatic, see AutoIoThreads
+	IoThreadsAlwaysActive               bool          // use all event loops regardless of load
 	MinIoThreadsAvoidCopyReply          int           // minimum thread count for zero-copy replies
 	MinStringSizeAvoidCopyReply         int           // minimum value size for zero-copy replies, one thread
 	MinStringSizeAvoidCopyReplyThreaded int           // minimum value size for zero-copy replies, several threads

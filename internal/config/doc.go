@@ -31,7 +31,7 @@
 // These quirks are reproduced and documented where they are implemented. Error messages and rewritten files are tested
 // against a real Redis server. The deliberate differences are:
 //
-//   - io-threads is the number of event loops. Its default is chosen at startup; see AutoIoThreads.
+//   - io-threads is the maximum number of event loops. Its default is chosen at startup; see AutoIoThreads.
 //   - The report of an error tells an option from a line of a file, and suggests a name for a mistyped one.
 //   - An include cycle is an error, whereas Redis crashes.
 //   - CONFIG REWRITE appends lines in table order, whereas Redis's order is unspecified.

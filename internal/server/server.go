@@ -209,6 +209,8 @@ func (srv *Server) startLoops() (err error) {
 		Mark:         srv.Cfg.SocketMarkId,
 		Accept:       srv.Ports.Admit,
 		Congested:    srv.Ports.Preauth.IsCongested,
+		Move:         srv.Move,
+		Pauses:       srv.GlobalPauses,
 		PausedEOF:    srv.EndWaitAtEOF,
 		PausedInput:  srv.LimitPausedInput,
 		AcceptFailed: func(_ *netpoll.Listener, err error) {
@@ -216,13 +218,11 @@ func (srv *Server) startLoops() (err error) {
 		},
 	}
 	options.LeaveThread = func(l *netpoll.Loop) bool { return srv.scripts.StopCoroutine(srv.Loops[l.Index]) }
-	if srv.Cfg.IoThreads == 0 { // automatic mode: connections move between loops as the load changes
-		options.Move = srv.Move
-	}
 	srv.Poll, err = netpoll.New(len(srv.Loops), srv, options)
 	if err != nil {
 		return err
 	}
+	srv.Poll.KeepAllActive(srv.Cfg.IoThreadsAlwaysActive)
 	var ready sync.WaitGroup
 	for _, l := range srv.Loops { // turn memory faults into panics, so that the crash report names the client
 		ready.Add(1)

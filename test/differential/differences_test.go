@@ -39,8 +39,8 @@ var wantedParameters = map[string]bool{
 }
 
 // INFO has the extra fields vermilion_version, because redis_version must name the compatible Redis release,
-// connected_backups, because backups are not replicas, definition_load_errors, and those about rollbacks and value
-// compression.
+// connected_backups, because backups are not replicas, event_loops_active, definition_load_errors, and those about
+// rollbacks and value compression.
 func TestDiffExtraInfoFields(t *testing.T) {
 	pair, err := NewHarness(t, 2).conn("")
 	if err != nil {

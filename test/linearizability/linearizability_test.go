@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -29,14 +30,29 @@ func TestHistories(t *testing.T) {
 	for _, loops := range []int{1, 2, 4} {
 		t.Run(fmt.Sprintf("%d-loops", loops), func(t *testing.T) {
 			s := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{"--io-threads", fmt.Sprint(loops)}})
+			if got := loopsInUse(t, s); got != loops {
+				t.Fatalf("new clients are on %d event loops, want %d", got, loops)
+			}
 			playMany(t, s, histories)
 		})
 	}
 }
 
+// loopsInUse returns the number of event loops that serve a few new clients.
+func loopsInUse(t *testing.T, s *oracle.Server) int {
+	field := regexp.MustCompile(`io-thread=\d+`)
+	seen := map[string]bool{}
+	for range 8 {
+		info := s.Client(t).Must(t, "CLIENT", "INFO")
+		seen[string(field.Find(info.Text))] = true
+	}
+	return len(seen)
+}
+
 // Histories remain linearizable while connections migrate between event loops.
 func TestHistoriesWithConnectionMigration(t *testing.T) {
-	s := oracle.Start(t, oracle.Ours(t), oracle.Options{})
+	args := []string{"--io-threads", "4", "--io-threads-always-active", "no"}
+	s := oracle.Start(t, oracle.Ours(t), oracle.Options{Args: args})
 	c, done := s.Client(t), make(chan struct{})
 	rng := rand.New(rand.NewPCG(campaign.Seed(t), 0))
 	var mover sync.WaitGroup

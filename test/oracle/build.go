@@ -97,6 +97,7 @@ var build struct {
 func BuildOurs() (Binary, error) {
 	build.once.Do(func() {
 		build.bin.Name = "ours"
+		build.bin.IsOurs = true
 		build.bin.Compresses = os.Getenv(CompressVariable) != ""
 		build.bin.Path = os.Getenv("VERMILION_SERVER")
 		if build.bin.Path != "" {

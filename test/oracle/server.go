@@ -38,6 +38,8 @@ type Binary struct {
 	Path string
 	// Args are fixed arguments that precede all others.
 	Args []string
+	// IsOurs is true for Vermilion.
+	IsOurs bool
 	// Compresses makes Vermilion compress every eligible value after each command.
 	Compresses bool
 }
@@ -45,7 +47,8 @@ type Binary struct {
 // Options configure how a server is started.
 type Options struct {
 	// Args are redis-server options. They follow, and can override, the harness's defaults, which disable save points
-	// and enable DEBUG and protected parameters.
+	// and enable DEBUG and protected parameters. With --io-threads, Vermilion also gets io-threads-always-active,
+	// because the load of a test is too light to activate a second event loop.
 	Args []string
 	// ConfigFile, if not empty, is the content of a configuration file to pass before the options.
 	ConfigFile string
@@ -121,6 +124,9 @@ func Spawn(bin Binary, dir string, opts Options) (*Server, error) {
 		"--enable-debug-command", "yes", "--enable-protected-configs", "yes")
 	if bin.Compresses {
 		args = append(args, "--value-compression", "yes", "--value-compression-eager", "yes")
+	}
+	if bin.IsOurs && slices.Contains(opts.Args, "--io-threads") {
+		args = append(args, "--io-threads-always-active", "yes")
 	}
 	if opts.TCP {
 		port, err := oracletest.FreePort()

@@ -33,6 +33,7 @@ func TestAddressSpace(t *testing.T) {
 		t.Run(fmt.Sprint(gigabytes), func(t *testing.T) {
 			limit := fmt.Sprintf(`ulimit -v %d; exec "$0" "$@"`, gigabytes<<20)
 			limited := oracle.Binary{Name: "limited", Path: "/bin/sh", Args: []string{"-c", limit, ours.Path}}
+			limited.IsOurs = true
 			c := oracle.Start(t, limited, oracle.Options{Args: []string{"--io-threads", "4"}}).Client(t)
 			value := strings.Repeat("x", 1<<20)
 			for range 3 {

@@ -89,7 +89,7 @@ func TestTLSAndACL(t *testing.T) {
 func TestLoadAppearsInMetrics(t *testing.T) {
 	t.Parallel()
 	port := freePort(t)
-	n := deploytest.StartNode(t, oracle.Ours(t), "metrics-port "+port, "io-threads 4")
+	n := deploytest.StartNode(t, oracle.Ours(t), "metrics-port "+port, "io-threads 4", "io-threads-always-active yes")
 	runTool(t, "redis-benchmark", "-p", n.Port, "-n", "5000", "-q", "INCR", "counter")
 	wantText(t, string(n.Client(t).Must(t, "GET", "counter").Text), "5000")
 	response, err := http.Get(fmt.Sprintf("http://127.0.0.1:%s/metrics", port))

@@ -31,9 +31,10 @@ type Conn struct {
 	loop *Loop
 	link link
 	slot int // index in loop.conns
-	// generation is the value that Poll.sharing.generation had when the connection was assigned to its loop. If the two
-	// values differ, the load balancing has changed since then, so the connection may migrate to another loop.
-	generation uint32
+	// generation is the value that Poll.activity.generation had when the connection was assigned to its loop. If the
+	// two values differ, the active loops have changed since then, so the connection may migrate to another loop.
+	generation  uint32
+	activeLoops int32 // the number of active loops at that time
 
 	// input[off:] is the unconsumed input. Both fields are zero if there is none.
 	input []byte

@@ -15,11 +15,14 @@
 //
 // # Scaling with the load
 //
-// With [Options.Move], the first loop serves all connections while it can keep up (balance.go). Under higher load the
-// other loops become active, and connections migrate lazily (move.go). When a connection becomes readable, its old loop
+// With [Options.Move], the first loop serves all connections while it can keep up. Under higher load, further loops
+// become active in steps, and they are given up when the load falls. The decision is a state machine without I/O
+// (balance.go), which the first loop feeds with samples of the load (active.go).
+//
+// After a change, the surplus connections migrate lazily (move.go). When a connection becomes readable, its old loop
 // stops watching the socket, without reading from it, and posts the connection to the new loop, which then reads the
-// input. No byte is lost or read twice, and idle connections cost nothing. A loop without connections sleeps until it
-// is woken.
+// input. No byte is lost or read twice, and idle connections cost nothing. Connections are divided by their number, not
+// by the work that they cause. A loop without connections sleeps until it is woken.
 //
 // # Output
 //

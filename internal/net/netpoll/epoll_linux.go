@@ -132,7 +132,7 @@ func (e *epoll) dispatch(l *Loop, n int) {
 		l.quiet = false
 		if c := l.conns[ev.Fd]; c != nil && !c.closed {
 			f := c.link.(*fdConn)
-			if c.generation != l.poll.sharing.generation.Load() && !f.pending && l.tryMigrate(c, ev.Events) {
+			if c.generation != l.poll.activity.generation.Load() && !f.pending && l.tryMigrate(c, ev.Events) {
 				continue
 			}
 			f.handleEvents(ev.Events)

@@ -119,12 +119,16 @@ type Options struct {
 	AcceptFailed func(ln *Listener, err error)
 
 	// Move, if set, makes the number of active loops follow the load. The first loop serves all connections while it
-	// can keep up, and under higher load connections migrate to the other loops. This applies only on Linux.
+	// can keep up, and under higher load connections migrate to further loops. This applies only on Linux.
 	//
 	// The function is called on the goroutine of the old loop, with the connections that are about to leave that loop.
 	// For each migration that it allows, it must update the handler's state and call [Move.Go]. The other connections
 	// stay where they are.
 	Move func(from *Loop, moves []Move)
+
+	// Pauses, if set, returns how often the handler has made all loops wait for one thread, not counting the calls of
+	// Move. Frequent pauses limit the number of active loops. It is called on the goroutine of the first loop.
+	Pauses func() int64
 
 	// PausedEOF, if set, is called on the loop's goroutine when the peer of a paused connection has ended its input,
 	// possibly more than once. Output that it writes is sent before the connection is closed.

@@ -147,10 +147,10 @@ func (a *fdAcceptor) watch(p *Poll) error {
 		// Discard any failure that another loop has reported meanwhile.
 	default:
 	}
-	sharing := p.Sharing()
+	active, stalled := p.Active(), p.activity.stalled.Load()
 	for i, l := range p.loops {
 		set := l.waiter.(*epoll).fd
-		if i > 0 && !sharing {
+		if i >= active && !stalled {
 			_ = unix.EpollCtl(set, unix.EPOLL_CTL_DEL, a.fd, nil) // fails harmlessly if the socket is not in the set
 			continue
 		}

@@ -34,9 +34,12 @@ type Loop struct {
 	// vacated holds the slots freed in this turn. They cannot be reused until the current batch of epoll events has
 	// been handled, because those events may still refer to them.
 	vacated  []int
-	accepted []*Conn      // accepted but not yet registered
-	open     int          // number of connections in conns
-	assigned atomic.Int64 // connections assigned to this loop since the last Poll.Share; see pickLoop
+	accepted []*Conn // accepted but not yet registered
+	open     int     // number of connections in conns
+
+	// These count from the last change of the active loops, so they leave out connections that have been idle since.
+	assigned atomic.Int64 // connections assigned to this loop; see pickLoop
+	reviewed atomic.Int64 // connections of this loop that have chosen a loop again; see destination
 
 	shared []byte       // the read buffer
 	spare  spareBuffers // private input buffers kept for reuse
@@ -298,7 +301,7 @@ func (l *Loop) finishClosing() {
 		c.backlog.drop()
 		c.held.drop()
 		l.vacate(c.slot)
-		if c.generation == l.poll.sharing.generation.Load() {
+		if c.generation == l.poll.activity.generation.Load() {
 			l.assigned.Add(-1)
 		}
 		l.handler.Closed(c, c.err)
@@ -314,7 +317,7 @@ func (l *Loop) register(c *Conn) {
 		l.assigned.Add(-1)
 		return
 	}
-	c.generation = l.poll.sharing.generation.Load()
+	l.notePlacement(c)
 	l.insert(c)
 	l.count.Opened++
 	l.handler.Open(c)

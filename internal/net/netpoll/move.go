@@ -1,24 +1,5 @@
 package netpoll
 
-import (
-	"sync/atomic"
-	"time"
-)
-
-// sharing holds the load-balancing state; see [Options.Move]. When sharing is off, all connections are on the first
-// event loop. When it is on, they are spread across all loops. After sharing is turned on or off, each connection
-// migrates (moves) to its new loop only when it next becomes readable, so idle connections cause no work.
-type sharing struct {
-	balance
-	sampled time.Duration // when the load was last sampled
-	cpuTime time.Duration // CPU time of all loops at the last sample
-	reads   uint64
-	shared  atomic.Bool // copy of balance.shared for other goroutines
-	stalled atomic.Bool // the first loop is stalled, so the others serve new connections
-	// Incrementing generation makes each connection choose a loop again when it next becomes readable.
-	generation atomic.Uint32
-}
-
 // A Move is a pending migration of a connection to another loop.
 type Move struct {
 	Conn *Conn
@@ -62,13 +43,46 @@ func (l *Loop) tryMigrate(c *Conn, events uint32) bool {
 	if c.paused || c.finishing || c.dirty || c.resumed || c.whenSent != nil || c.held != nil || c.Unsent() != 0 {
 		return false
 	}
-	c.generation = l.poll.sharing.generation.Load()
-	to := l.poll.pickLoop(l.Index)
+	if l.poll.activity.stalled.Load() { // the choice could be the stalled loop
+		return false
+	}
+	before := int(c.activeLoops)
+	l.notePlacement(c)
+	to := l.destination(before, int(c.activeLoops))
+	to.assigned.Add(1)
 	if to == l {
 		return false
 	}
 	l.migrating = append(l.migrating, Move{Conn: c, To: to, events: events})
 	return true
+}
+
+// notePlacement records that the loop of c has been chosen among the loops that are active now.
+func (l *Loop) notePlacement(c *Conn) {
+	c.generation = l.poll.activity.generation.Load()
+	c.activeLoops = int32(l.poll.Active())
+}
+
+// destination returns the loop for a connection of l, after the number of active loops has changed from before to now.
+// Only the surplus moves: all connections of a loop that is no longer active, or enough to fill the added loops.
+func (l *Loop) destination(before, now int) *Loop {
+	loops := l.poll.loops
+	if l.Index >= now {
+		// The active loops may not have counted their connections yet, so they take turns.
+		return loops[l.poll.nextLoop.Add(1)%uint32(now)]
+	}
+	// After an increase, the loop keeps its share. The rest go to the emptiest added loop, if that has fewer.
+	reviewed := int(l.reviewed.Add(1))
+	if now <= before || int(l.assigned.Load()) < reviewed*before/now {
+		return l
+	}
+	best := l
+	for _, added := range loops[before:now] {
+		if added.assigned.Load() < best.assigned.Load() {
+			best = added
+		}
+	}
+	return best
 }
 
 // runMigrations passes l.migrating to the Options.Move callback, and returns the migrations that the callback did not
@@ -87,86 +101,3 @@ func (l *Loop) runMigrations() (stay []Move) {
 	}
 	return stay
 }
-
-// rebalance samples the load and turns sharing on or off. Only the first loop calls it.
-func (p *Poll) rebalance(now time.Duration) {
-	s := &p.sharing
-	elapsed := now - s.sampled
-	reads := p.loops[0].count.Reads
-	if elapsed < minSampleInterval || (elapsed < idleSampleInterval && reads-s.reads < manyReads && !s.shared.Load()) {
-		return
-	}
-	if shared := s.shared.Load(); shared != s.balance.shared { // another goroutine has called Share
-		s.balance.shared, s.modeAge = shared, 0
-	}
-	cpuTime := time.Duration(0)
-	for _, l := range p.loops {
-		cpuTime += l.waiter.cpuTime()
-	}
-	changed := s.update(elapsed, cpuTime-s.cpuTime, reads-s.reads) || s.stalled.Load()
-	s.sampled = now
-	s.cpuTime = cpuTime
-	s.reads = reads
-	if changed {
-		p.Share(s.balance.shared)
-	}
-}
-
-// Share makes all loops serve connections if shared is true, and otherwise only the first loop. The setting lasts until
-// rebalance changes it in response to the load.
-func (p *Poll) Share(shared bool) {
-	if p.opts.Move == nil {
-		return
-	}
-	for _, l := range p.loops {
-		l.assigned.Store(0)
-	}
-	p.sharing.stalled.Store(false)
-	p.sharing.shared.Store(shared)
-	p.sharing.generation.Add(1)
-	p.watchListeners()
-}
-
-func (p *Poll) watchListeners() {
-	p.acceptors.Range(func(_, a any) bool {
-		_ = a.(loopAcceptor).watch(p) // on failure, the remaining loops still accept connections
-		return true
-	})
-}
-
-// stalledAfter is how long one iteration of the first loop may take before that loop counts as stalled. While it is
-// stalled, the other loops serve new connections.
-const stalledAfter = 50 * time.Millisecond
-
-// CheckStalled lets the other loops serve new connections while the first loop is stalled. It should be called a few
-// times per second, from a goroutine that is not a loop.
-func (p *Poll) CheckStalled() {
-	l := p.loops[0]
-	if p.opts.Move == nil || p.Sharing() || l.Asleep() {
-		return
-	}
-	last := l.lastTurn.Load()
-	if time.Since(p.began)-time.Duration(last) > stalledAfter && l.lastTurn.Load() == last {
-		p.sharing.stalled.Store(true)
-		p.watchListeners()
-	}
-}
-
-// Sharing reports whether more than one loop currently serves connections.
-func (p *Poll) Sharing() bool {
-	return p.sharing.shared.Load() || p.sharing.stalled.Load() || (p.opts.Move == nil && len(p.loops) > 1)
-}
-
-// activeLoops returns the loops to which connections may be assigned.
-func (p *Poll) activeLoops() []*Loop {
-	switch {
-	case !p.Sharing():
-		return p.loops[:1]
-	case p.sharing.stalled.Load():
-		return p.loops[1:]
-	}
-	return p.loops
-}
-
-// Asleep reports whether the loop is waiting for work. It is safe to call from any goroutine.
-func (l *Loop) Asleep() bool { return l.inbox.asleep.Load() }

@@ -59,7 +59,7 @@ func TestMoving(t *testing.T) {
 	}
 	done := make(chan struct{})
 	go func() { clients.Wait(); close(done) }()
-	for shared := true; ; shared = !shared {
+	for round := 0; ; round++ {
 		select {
 		case <-done:
 			if moved.Load() == 0 || kept.Load() == 0 {
@@ -67,7 +67,7 @@ func TestMoving(t *testing.T) {
 			}
 			return
 		case <-time.After(time.Millisecond):
-			p.Share(shared)
+			p.SetActive(1 + round%3)
 		}
 	}
 }
@@ -108,8 +108,8 @@ func TestMoveToEndedLoop(t *testing.T) {
 	for i := range clients {
 		clients[i] = dial(t, "tcp", addr)
 	}
-	for shared := true; ; shared = !shared {
-		p.Share(shared)
+	for round := 0; ; round++ {
+		p.SetActive(1 + round%3)
 		for _, c := range clients {
 			_, _ = c.Write([]byte("a")) // the connection may already be closed
 		}
@@ -121,19 +121,97 @@ func TestMoveToEndedLoop(t *testing.T) {
 	}
 }
 
-// TestActiveLoops checks that new connections go to the first loop, or to all loops while they share.
+// TestActiveLoops checks that new connections go to the active loops, and that the others follow when they are used.
 func TestActiveLoops(t *testing.T) {
-	opened := make(chan *Conn, 1)
-	p, addr := serve(t, 3, &funcs{open: func(c *Conn) { opened <- c }}, Options{Move: func(*Loop, []Move) {}})
-	for _, shared := range []bool{false, true, false} {
-		on(t, p.loops[0], func() { p.Share(shared) })
-		seen := map[int]bool{}
-		for range 6 {
-			dial(t, "tcp", addr)
-			seen[receive(t, opened).Loop().Index] = true
+	served := make(chan int, 1)
+	data := func(c *Conn, in []byte) int {
+		served <- c.Loop().Index
+		return len(in)
+	}
+	move := func(_ *Loop, moves []Move) {
+		for i := range moves {
+			moves[i].Go()
 		}
-		if want := len(p.activeLoops()); len(seen) != want || p.Sharing() != shared {
-			t.Errorf("shared %v: connections on %d loops, want %d", shared, len(seen), want)
+	}
+	p, addr := serve(t, 4, &funcs{data: data}, Options{Move: move})
+	on(t, p.loops[0], func() { p.activity.start.now = patience }) // the load must not interfere
+	dialMany := func() (conns []net.Conn) {
+		for range 8 {
+			conns = append(conns, dial(t, "tcp", addr))
+		}
+		return conns
+	}
+	check := func(conns []net.Conn, want int) {
+		t.Helper()
+		seen := map[int]bool{}
+		for _, c := range conns {
+			send(t, c, "a")
+			seen[receive(t, served)] = true
+		}
+		if len(seen) != want || !seen[want-1] || p.Active() != want {
+			t.Errorf("%d active loops, and connections on %v; want %d", p.Active(), seen, want)
+		}
+	}
+	old := dialMany()
+	check(old, 1)
+	for _, n := range []int{2, 4, 3, 1} {
+		p.SetActive(n)
+		check(old, n)
+		check(dialMany(), n)
+	}
+	p.KeepAllActive(true)
+	p.SetActive(2)
+	check(old, 4)
+	p.KeepAllActive(false)
+	check(old, 1)
+}
+
+// fixedClock is a waiter whose CPU time a test sets.
+type fixedClock struct {
+	waiter
+	used time.Duration
+}
+
+func (c *fixedClock) cpuTime() time.Duration { return c.used }
+
+// TestRebalance checks how samples are taken.
+func TestRebalance(t *testing.T) {
+	const short = minSampleTime
+	type period struct {
+		lasts, cpuTime time.Duration // the CPU time of the first loop
+		reads          uint64
+		pauses         int64
+	}
+	for _, c := range []struct {
+		name    string
+		periods []period
+		want    int
+	}{
+		{"many clients", []period{{short, short, 1000, 0}}, 2},
+		{"a short burst", []period{{short / 2, short / 2, 1000, 0}, {short, 0, 0, 0}}, 1},
+		{"a slow command", []period{{4 * short, 4 * short, 1, 0}, {maxSampleTime, 0, 1, 0}}, 1},
+		{"only slow commands", []period{{maxSampleTime, maxSampleTime, 5, 0}}, 2},
+		{"a starved loop", []period{{short, short / 2, 1000, 0}}, 1},
+		{"frequent pauses", []period{{short, short, 1000, 500}}, 1},
+		{"earlier pauses", []period{{short, short, 1000, 500}, {short, short, 1000, 0}}, 2},
+		{"an idle second loop", []period{{short, short, 1000, 0}, {short, short, 1000, 0}}, 2},
+	} {
+		var now time.Duration
+		var pauses int64
+		first := &fixedClock{}
+		p := &Poll{opts: Options{Move: func(*Loop, []Move) {}, Pauses: func() int64 { return pauses }}}
+		p.loops = []*Loop{{waiter: first}, {waiter: &fixedClock{used: time.Hour}}, {waiter: &fixedClock{}}}
+		p.initActivity()
+		p.activity.balance.cores = func() int { return len(p.loops) }
+		for _, period := range c.periods {
+			now += period.lasts
+			first.used += period.cpuTime
+			p.loops[0].count.Reads += period.reads
+			pauses += period.pauses
+			p.rebalance(now)
+		}
+		if got := p.Active(); got != c.want {
+			t.Errorf("%s: %d active loops, want %d", c.name, got, c.want)
 		}
 	}
 }

@@ -201,7 +201,7 @@ func TestClosedWhileLeaving(t *testing.T) {
 		expect(t, c, "hello")
 	}
 	on(t, p.loops[0], func() {
-		p.sharing.shared.Store(true)
+		p.activity.count.Store(2)
 		p.loops[0].assigned.Store(2)
 		conns[0].generation-- // forces it to choose a loop again
 		send(t, leaves, "lost")

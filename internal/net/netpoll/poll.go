@@ -24,7 +24,7 @@ type Poll struct {
 	stop    context.CancelFunc
 
 	began        time.Time
-	sharing      sharing
+	activity     activity
 	keepAliveSec atomic.Int64
 	burst        atomic.Int64
 	nextLoop     atomic.Uint32
@@ -56,6 +56,7 @@ func New(n int, h Handler, opts Options) (*Poll, error) {
 	if opts.Portable || n == 1 {
 		p.opts.Move = nil
 	}
+	p.initActivity()
 	p.ctx, p.stop = context.WithCancel(context.Background())
 	p.SetKeepAlive(opts.KeepAliveSec)
 	p.SetBurst(opts.Burst)
@@ -139,7 +140,7 @@ func (p *Poll) AdoptAs(nc net.Conn, info Info, data any) error {
 // the fewest assigned connections, and increments that loop's count. The search starts at index first and wraps around,
 // and a tie goes to the loop found earlier.
 func (p *Poll) pickLoop(first int) *Loop {
-	active := p.activeLoops()
+	active := p.receivingLoops()
 	n := len(active)
 	best := active[first%n]
 	for i := 1; i < n; i++ {

@@ -96,7 +96,11 @@ func (a *Admin) debugCommands() []debugSubcommand {
 		{"sleep", 1, 1, debugSleep},
 		{"slotmigration", 2, 2, a.debugSlotMigration},
 		{"spread-clients", 1, 1, func(s *engine.Session, c *command.Ctx) {
-			a.engine.Poll.Share(boolArg(c, 2))
+			active := 1
+			if boolArg(c, 2) {
+				active = len(a.engine.Loops)
+			}
+			a.engine.Poll.SetActive(active)
 			c.OK()
 		}},
 		{"structsize", 0, 0, debugStructSize},

@@ -54,9 +54,10 @@ func (e *Engine) watchConfig() {
 		if e.Poll != nil {
 			e.Poll.SetKeepAlive(cfg.TcpKeepalive)
 			e.Poll.SetBurst(cfg.MaxNewConnectionsPerCycle)
+			e.Poll.KeepAllActive(cfg.IoThreadsAlwaysActive)
 		}
 		return nil
-	}, "tcp-keepalive", "max-new-connections-per-cycle")
+	}, "tcp-keepalive", "max-new-connections-per-cycle", "io-threads-always-active")
 	cfg.OnChange(func() error {
 		e.ResetKeyUses(true)
 		return nil

@@ -81,7 +81,8 @@ type Engine struct {
 	monitors   monitors
 
 	lastClientID atomic.Int64
-	holdsReplies atomic.Bool // see HoldReplies
+	moveClosures atomic.Int64 // how often Move has closed the gate
+	holdsReplies atomic.Bool  // see HoldReplies
 
 	lastStallCheck atomic.Int64 // time of the last DetectStall, in ns since Lifecycle.Started
 

@@ -11,6 +11,7 @@ func (e *Engine) Move(from *netpoll.Loop, moves []netpoll.Move) {
 		return
 	}
 	l.Worker.Exclusively(func() {
+		e.moveClosures.Add(1)
 		for i := range moves {
 			m := &moves[i]
 			if s, ok := m.Conn.UserData.(*Session); ok && s.movable() {
@@ -22,6 +23,10 @@ func (e *Engine) Move(from *netpoll.Loop, moves []netpoll.Move) {
 		}
 	})
 }
+
+// GlobalPauses implements netpoll.Options.Pauses. It leaves out the gate closures of Move, which would otherwise undo
+// the change that has caused them.
+func (e *Engine) GlobalPauses() int64 { return e.Space.GateClosures() - e.moveClosures.Load() }
 
 // movable reports whether the session can move to another event loop. It cannot if the current loop has other
 // references to the session, or if the loop's mailbox may hold messages for it.

@@ -181,6 +181,7 @@ type metricsSnapshot struct {
 	recallFound    int64 // true nearest neighbors that vector searches found; the numerator of the recall
 	recallExpected int64 // true nearest neighbors that those searches should have found; the denominator
 	gateClosures   int64
+	activeLoops    int
 	duration       time.Duration // of the survey
 }
 
@@ -208,6 +209,7 @@ func (o *Observer) takeSnapshot() (f metricsSnapshot, err error) {
 		o.membership.WriteHealth(&f.info)
 	})
 	f.gateClosures = o.space.GateClosures()
+	f.activeLoops = o.engine.Poll.Active()
 	f.recallFound, f.recallExpected = o.engine.Vectors.Recall()
 	f.events = o.engine.Diagnostics.Latency.All()
 	if o.group != nil {
@@ -294,6 +296,7 @@ func (f *metricsSnapshot) text() []byte {
 	gauge("redis_slowlog_length", int64(f.slowCount))
 	gauge("redis_slowlog_last_id", f.slow.ID)
 	seconds("redis_last_slow_execution_duration_seconds", time.Duration(f.slow.Value)*time.Microsecond)
+	gauge("vermilion_event_loops_active", int64(f.activeLoops))
 	for i, l := range f.loops {
 		gauge("vermilion_event_loop_clients", l.clients, "loop", strconv.Itoa(i))
 		set.Add("vermilion_event_loop_commands_total", metrics.Counter, strconv.FormatInt(l.commands, 10), "loop",

@@ -55,6 +55,7 @@ func (o *Observer) describeServer(i *infotext.Writer, mode string, port int) {
 	i.Word("executable", o.execPath)
 	i.Word("config_file", o.cfg.ConfigFile)
 	i.Num("io_threads_active", infotext.Flag(o.engine.Poll.Sharing()))
+	i.Num("event_loops_active", int64(o.engine.Poll.Active()))
 	if o.cfg.Compatibility == config.ValkeyCompatible {
 		i.Word("availability_zone", o.cfg.AvailabilityZone)
 	}

@@ -78,6 +78,7 @@ func StartEmpty(t testing.TB, loops int, configure func(*config.Config), prepare
 	t.Cleanup(func() { os.RemoveAll(dir) })
 	cfg := config.Defaults()
 	cfg.IoThreads = loops
+	cfg.IoThreadsAlwaysActive = true                // a test's load is too light to activate them
 	cfg.SearchTimeout = int(Timeout.Milliseconds()) // so that a busy machine does not change the replies
 	cfg.Port = 0
 	cfg.Save = nil

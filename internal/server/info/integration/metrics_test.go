@@ -142,7 +142,7 @@ func TestMetricsValues(t *testing.T) {
 		"vermilion_unauthenticated_timeouts_total 0",
 		"redis_config_maxclients 10000", `redis_config_client_output_buffer_limit_bytes{class="pubsub",limit="hard"} 33554432`,
 		`vermilion_event_loop_clients{loop="0"} 1`, "vermilion_vector_sets 1", "vermilion_vector_elements 1",
-		"vermilion_vector_hits_expected_total 0",
+		"vermilion_vector_hits_expected_total 0", "vermilion_event_loops_active 1",
 		"vermilion_compression_saved_bytes 0", "vermilion_compressed_values 0", "vermilion_decompressions_total 0",
 		"vermilion_compressions_total 0",
 		"vermilion_compression_cpu_time_ms_total 0", "vermilion_decompression_cpu_time_ms_total 0",
