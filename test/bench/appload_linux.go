@@ -17,23 +17,37 @@ import (
 // measureApps measures the application workloads. The servers run with their default settings: over TCP, on all
 // cores, with the default number of event loops.
 func measureApps(b *bench) ([]*table, error) {
-	// A round of some workloads takes well under a second, and its CPU time can differ by a third from the next one's.
-	rounds := 5 * b.rounds
-	n := size(b, 2000)
-	t := b.newCostTable("CPU time per operation in µs. Medians of %d rounds of %s operations.", rounds, thousands(n))
+	rounds, n := appRounds(b), size(b, appOperations)
+	t := b.newCostTable("%s", appCaption(rounds, n))
 	servers, err := b.startAll(startTCP, nil)
 	if err != nil {
 		return nil, err
 	}
 	defer stopAll(servers...)
-	for _, a := range apps {
+	return []*table{t}, compareApps(t, rounds, servers, apps, n)
+}
+
+// appOperations is the number of operations in a round of an application workload.
+const appOperations = 2000
+
+// appRounds returns the number of rounds for application workloads. A round of some takes well under a second, and its
+// CPU time can differ by a third from the next one's.
+func appRounds(b *bench) int { return 5 * b.rounds }
+
+func appCaption(rounds, n int) string {
+	return fmt.Sprintf("CPU time per operation in µs. Medians of %d rounds of %s operations.", rounds, thousands(n))
+}
+
+// compareApps adds a row to t for each workload. A round has n operations.
+func compareApps(t *table, rounds int, servers []*server, workloads []app, n int) error {
+	for _, a := range workloads {
 		name := fmt.Sprintf("%s, %d workers", a.name, a.workers)
 		err := compareOne(t, rounds, servers, name, func(srv *server) (float64, error) { return a.drive(srv, n) })
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return []*table{t}, nil
+	return nil
 }
 
 // drive runs n operations, divided among the workers, and returns the CPU time of one in microseconds.
@@ -98,7 +112,7 @@ func (w *appWorker) runSteps(steps []step) (err error) {
 	for _, st := range steps {
 		c := w.conns[st.conn]
 		if c == nil {
-			if c, err = w.srv.Dial(); err != nil {
+			if c, err = w.srv.dialApp(); err != nil {
 				return err
 			}
 			w.conns[st.conn] = c

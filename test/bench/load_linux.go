@@ -24,6 +24,8 @@ type server struct {
 	*oracle.Server
 	client *oracle.Client
 	opts   oracle.Options
+	// dialApp opens a connection for an application workload.
+	dialApp func() (*oracle.Client, error)
 }
 
 // A starter starts bin on the given CPUs, or on all if set is nil.
@@ -46,6 +48,7 @@ func startWith(bin oracle.Binary, set *unix.CPUSet, opts oracle.Options) (*serve
 	}
 	opts.Wrap = func(cmd *exec.Cmd) error { return startOn(set, cmd) }
 	s := &server{opts: opts}
+	s.dialApp = func() (*oracle.Client, error) { return s.Dial() }
 	if err := s.launch(bin, dir); err != nil {
 		os.RemoveAll(dir)
 		return nil, err

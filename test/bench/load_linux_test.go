@@ -49,3 +49,21 @@ func TestApps(t *testing.T) {
 		}
 	}
 }
+
+// TestTLSApps checks that Redis accepts the certificate, and runs the workloads over TLS.
+func TestTLSApps(t *testing.T) {
+	id, err := newIdentity(t.TempDir())
+	if err != nil {
+		t.Fatal(err)
+	}
+	srv, err := id.start(oracle.Real(t), nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer stopAll(srv)
+	for _, a := range tlsApps {
+		if _, err := a.drive(srv, 100); err != nil {
+			t.Errorf("%s: %v", a.name, err)
+		}
+	}
+}

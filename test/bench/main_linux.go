@@ -29,6 +29,8 @@ var pageSections = []section{
 	{"compression", measureCompression},
 	{"commands", measureCommands},
 	{"apps", measureApps},
+	{"tls", measureTLS},
+	{"loops", measureLoops},
 	{"corners", measureCorners},
 	{"long", measureLongCommands},
 	{"snapshot", measureSnapshot},
