@@ -34,6 +34,41 @@ func (s *Space) Purge(w *Worker, budget time.Duration) {
 	}
 }
 
+// offsetGrowth is called after the worker has allocated fresh bytes, which were not resident. If more free memory
+// is resident than DirtyLimit allows, it returns up to the same amount to the operating system. w must hold no stripe
+// locks.
+//
+// A stripe cannot reuse the free memory of another, and a write often evicts a key in another stripe. With only Purge,
+// each stripe of a busy server would stay as large as it has recently been, and with large values those peaks add up
+// to a multiple of the data. The work falls to allocations because only they raise resident memory. A deletion thus
+// never waits for the operating system, and a write waits in proportion to its size.
+func (w *Worker) offsetGrowth(fresh int64) {
+	s := w.s
+	if fresh == 0 || s.DirtyLimit == nil || s.dirty.Load() == 0 {
+		return
+	}
+	left := min(fresh, s.dirty.Load()-s.DirtyLimit())
+	for tried := 0; left > 0 && tried < len(s.stripes); tried++ {
+		w.purgeStripe = (w.purgeStripe + 1) % len(s.stripes)
+		left -= w.tryPurge(s.stripes[w.purgeStripe], left)
+	}
+}
+
+// tryPurge returns about size bytes of the stripe's free memory to the operating system, and reports how many. It skips
+// a locked stripe, which may stay locked for long.
+func (w *Worker) tryPurge(st *Stripe, size int64) (purged int64) {
+	if !w.closed {
+		if !st.mu.TryLock() {
+			return 0
+		}
+		defer st.mu.Unlock()
+	}
+	before := st.a.DirtyBytes()
+	st.a.Purge(int(size))
+	w.Allocated += w.s.publish(st)
+	return before - st.a.DirtyBytes()
+}
+
 // trimVectorSets frees the memory of removed vector set elements in stripe i that searches or snapshots no longer use.
 // It reports whether there is more to free.
 func (s *Space) trimVectorSets(w *Worker, i int) (more bool) {

@@ -72,6 +72,7 @@ type Space struct {
 	frozenValues atomic.Int32
 	lazy         lazyFreer
 	retired      atomic.Int64 // see RetiredMemory
+	dirty        atomic.Int64 // bytes in all arenas that are free but still resident
 	compaction   compaction   // used only by the goroutine that calls Compact
 	compression  compression
 	lfu          bool
@@ -96,6 +97,11 @@ type Space struct {
 	// Expired keys and elements in such a slot are treated as missing but not deleted. It is written with the gate held
 	// exclusively.
 	Migrating func(slot int) bool
+
+	// DirtyLimit, if not nil, returns how many bytes of free memory may stay resident while the arenas take more from
+	// the operating system; see offsetGrowth. Any worker may call it, and it must not block. It is set before the
+	// first command.
+	DirtyLimit func() int64
 
 	Flushes int64 // number of flushes of one or all databases; written with the gate held exclusively
 }
@@ -122,6 +128,7 @@ type Stripe struct {
 	live          atomic.Int64          // the stripe's part of Space.LiveMemory
 	lastLive      int64                 // a copy of live that needs no atomic load
 	lastRetired   int64                 // the stripe's part of Space.RetiredMemory
+	lastDirty     int64                 // the stripe's part of Space.dirty
 	indexBytes    int64                 // size of the stripe's typeIndexes in all databases
 	// counts the entries of the stripe's expiry indexes by timing wheel tag; its size also prevents false sharing
 	// between stripes
@@ -314,6 +321,10 @@ func (s *Space) publish(st *Stripe) (growth int64) {
 	if retired := st.a.Retired(); retired != st.lastRetired {
 		s.retired.Add(retired - st.lastRetired)
 		st.lastRetired = retired
+	}
+	if dirty := st.a.DirtyBytes(); dirty != st.lastDirty {
+		s.dirty.Add(dirty - st.lastDirty)
+		st.lastDirty = dirty
 	}
 	return growth
 }

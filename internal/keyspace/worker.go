@@ -73,9 +73,10 @@ type Worker struct {
 	compound bool       // the command may make several changes before it unlocks; see MarkCompound
 	writing  []*SeqLock // sequence locks that the worker is writing; see BeginWrite
 
-	freeStripe int             // the stripe at which helpFree continues
-	recounted  []*stripeCounts // counts to publish at Unlock
-	surveying  bool            // see Survey
+	freeStripe  int             // the stripe at which helpFree continues
+	purgeStripe int             // the stripe at which offsetGrowth continues
+	recounted   []*stripeCounts // counts to publish at Unlock
+	surveying   bool            // see Survey
 
 	changing bool          // between beginChange and endChange
 	changes  atomic.Uint64 // odd while changing is set
@@ -380,8 +381,13 @@ func (w *Worker) Unlock() {
 		w.finishCompression()
 	}
 	w.endChange()
+	fresh := int64(0)
 	if w.closed {
-		w.Allocated += w.s.publishUsed()
+		for _, st := range w.s.stripes {
+			w.Allocated += w.s.publish(st)
+			fresh += st.a.TakeFreshBytes()
+		}
+		w.offsetGrowth(fresh)
 		return
 	}
 	w.buffer.forgetLockedKeys()
@@ -395,6 +401,7 @@ func (w *Worker) Unlock() {
 		for ; b != 0; b &= b - 1 {
 			st := w.s.stripes[word*64+bits.TrailingZeros64(b)]
 			w.Allocated += w.s.publish(st)
+			fresh += st.a.TakeFreshBytes()
 			w.recordTime(st)
 			if invariants.Enabled {
 				st.holder = nil
@@ -402,6 +409,9 @@ func (w *Worker) Unlock() {
 			st.mu.Unlock()
 		}
 		w.held[word] = 0
+	}
+	if fresh != 0 {
+		w.offsetGrowth(fresh)
 	}
 }
 

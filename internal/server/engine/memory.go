@@ -71,6 +71,23 @@ func (e *Engine) spareMemory() int64 {
 	return min(inStripes, process.MemoryLimit()/2-e.UsedMemory())
 }
 
+// The free memory that may stay resident in a full server: a fraction of maxmemory, but at least minDirtyLimit bytes.
+const (
+	dirtyDivisor  = 16
+	minDirtyLimit = 8 << 20
+)
+
+// dirtyLimit implements keyspace.Space.DirtyLimit. Reusing resident memory is several times cheaper than getting new
+// pages, so the limit includes whatever is free below maxmemory or, without maxmemory, below half of the physical
+// memory.
+func (e *Engine) dirtyLimit() int64 {
+	limit := e.maxmemory.Load()
+	if limit == 0 {
+		limit = process.MemoryLimit() / 2
+	}
+	return max(0, limit-e.UsedMemory()) + max(limit/dirtyDivisor, minDirtyLimit)
+}
+
 // ReplicaBufferMemory returns the size of the replication buffer beyond repl-backlog-size.
 func (e *Engine) ReplicaBufferMemory() int64 {
 	return max(0, e.Changes.Stream.Memory()-e.Cfg.ReplBacklogSize)

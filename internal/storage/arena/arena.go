@@ -59,6 +59,8 @@ type Arena struct {
 
 	charged      int64              // bytes accounted with Charge
 	retired      int64              // see Retired
+	numDirty     uint32             // number of dirty units
+	numFresh     uint32             // see TakeFreshBytes
 	maxAllocated int                // see MaxAllocated
 	units        []unit             // indexed by unit number, up to the highest unit in use
 	nonFull      [numClasses]uint32 // per class, the head of the list of slabs with free blocks
@@ -67,7 +69,6 @@ type Arena struct {
 	binned       uint32 // total number of units in the free runs, which bins lists by length
 
 	dirty      []uint64 // bitmap of the dirty units: free but still resident
-	numDirty   uint32   // number of dirty units
 	minDirty   uint32   // minimum of numDirty since the last call of IdleBytes
 	numReused  uint32   // dirty units reused since the last call of IdleBytes
 	peakReused uint32   // decaying maximum of numReused

@@ -18,8 +18,8 @@
 // Each slab has a free list, linked through the first two bytes of its free blocks, and each class has a list of
 // non-full slabs. Free units are coalesced with their neighbors and kept in bins by length.
 //
-// Freed memory stays resident until the owner calls Purge, which it does periodically in the background. Commands
-// therefore rarely wait for the operating system, even if they free a lot or alternate between freeing and allocating.
+// Freed memory stays resident until the owner calls Purge, which it does in the background, or when its arenas hold
+// too much. Freeing therefore never waits for the operating system, and neither does reusing the memory soon after.
 //
 // Alloc cannot return an error, because a command cannot stop halfway. The owner must check CanAlloc before the command
 // runs.

@@ -25,6 +25,7 @@ func (a *Arena) isDirty(u uint32) bool {
 
 // clearDirty clears the dirty bits of the n units starting at u, and reports whether any was set.
 func (a *Arena) clearDirty(u, n uint32) (found bool) {
+	a.numFresh += n
 	if a.numDirty == 0 {
 		return false
 	}
@@ -32,12 +33,24 @@ func (a *Arena) clearDirty(u, n uint32) (found bool) {
 		if a.isDirty(u) {
 			a.dirty[u>>6] &^= 1 << (u & 63)
 			a.numDirty--
+			a.numFresh--
 			a.numReused++
 			found = true
 		}
 	}
 	a.minDirty = min(a.minDirty, a.numDirty)
 	return found
+}
+
+// DirtyBytes returns the amount of memory that is free but still resident.
+func (a *Arena) DirtyBytes() int64 { return int64(a.numDirty) << unitShift }
+
+// TakeFreshBytes returns the size of the units allocated since the last call that were not dirty. Resident memory grows
+// by up to that amount.
+func (a *Arena) TakeFreshBytes() int64 {
+	n := a.numFresh
+	a.numFresh = 0
+	return int64(n) << unitShift
 }
 
 // IdleBytes returns the amount of dirty memory that is worth purging. That is the memory that has stayed dirty since
