@@ -15,6 +15,9 @@ func (f Fragment) Memory() int {
 	return cap(f.Text) + cap(f.longStrings)*int(unsafe.Sizeof(longString{}))
 }
 
+// NeedsCompression reports whether f has strings that WriteFragment would try to compress.
+func (f Fragment) NeedsCompression() bool { return len(f.longStrings) != 0 }
+
 // longString locates a string that is to be compressed. In the Fragment, its length prefix is Text[prefix:start], and
 // its content is Text[start:end].
 type longString struct{ prefix, start, end int }
@@ -40,4 +43,11 @@ func (w *Writer) WriteFragment(f Fragment) {
 	}
 	w.buf = append(w.buf, f.Text[done:]...)
 	w.flushIfFull()
+}
+
+// CompressFragment does the compression of WriteFragment in advance, and returns a Fragment that needs none. It takes
+// over the buffers of f. It is for a Writer whose io.Writer is nil.
+func (w *Writer) CompressFragment(f Fragment) Fragment {
+	w.WriteFragment(f)
+	return w.TakeFragment(f)
 }

@@ -13,6 +13,7 @@ func TestFragment(t *testing.T) {
 		var atOnce, completed bytes.Buffer
 		direct, main, drafter := NewWriter(&atOnce, o), NewWriter(&completed, o), NewFragmentWriter(o)
 		var used Fragment
+		compressor := NewWriter(nil, o)
 		for i := range 3000 {
 			for _, w := range []*Writer{direct, drafter} {
 				w.Key(NewKey(fmt.Appendf(nil, "a key with a long name %d", i), TypeHash))
@@ -24,6 +25,12 @@ func TestFragment(t *testing.T) {
 			}
 			if i%7 == 0 {
 				d := drafter.TakeFragment(used)
+				if i%2 == 0 {
+					d = compressor.CompressFragment(d)
+					if d.NeedsCompression() {
+						t.Fatal("a compressed fragment needs compression")
+					}
+				}
 				main.WriteFragment(d)
 				used = d
 			}

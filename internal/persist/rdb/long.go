@@ -35,11 +35,12 @@ type longBuffers struct {
 // slow the work down or cancel it.
 func (w *Writer) LongString(text object.LongText) error {
 	size := text.Size
-	compress := w.opt.Compress && size <= math.MaxInt32
+	compress := w.opt.Compress && size <= math.MaxInt32 && w.credit.take(text.Size)
 	if compress || size == object.UnknownSize {
 		var packedSize int64
 		size, packedSize = w.measure(text, compress)
 		if compress && size <= math.MaxInt32 && packedSize < size-compressMinSaving {
+			w.credit.earn(text.Size, 1-float32(packedSize)/float32(size))
 			w.writePacked(text, size, packedSize)
 			return w.err
 		}

@@ -26,6 +26,9 @@ type WriteOptions struct {
 	Version    int  // format version: VersionMin to Version, or VersionValkey; 0 means Version
 	Compress   bool // compress strings with LZF where that saves space, as with the setting "rdbcompression yes"
 	NoChecksum bool // write 0 instead of the checksum, as with the setting "rdbchecksum no"
+	// SkipIncompressible tries Compress on only a sample of the strings while similar strings hardly shrink. The
+	// encoding of a string then depends on the strings before it.
+	SkipIncompressible bool
 	// KeepEntriesRead writes the entries-read counter of a consumer group even if it exceeds the entries that were ever
 	// added. Redis rejects such a file, but a node of a Raft group would otherwise differ from the others after a load.
 	KeepEntriesRead bool
@@ -60,6 +63,7 @@ type Writer struct {
 	flushed int64
 	err     error
 	lzf     compressor
+	credit  *lzfCredit // nil without SkipIncompressible
 	packed  []byte
 	long    longBuffers
 
@@ -76,7 +80,11 @@ func NewWriter(out io.Writer, o WriteOptions) *Writer {
 	if o.Version == 0 {
 		o.Version = Version
 	}
-	return &Writer{out: out, opt: o}
+	w := &Writer{out: out, opt: o}
+	if o.SkipIncompressible {
+		w.credit = new(lzfCredit)
+	}
+	return w
 }
 
 // Append sets the buffer to b, so that later data is appended to b. It is for a Writer whose io.Writer is nil.
@@ -380,6 +388,9 @@ func (w *Writer) Blob(b []byte) {
 
 // compressed writes b as an LZF-compressed string if that saves space, and reports whether it did.
 func (w *Writer) compressed(b []byte) bool {
+	if !w.credit.take(int64(len(b))) {
+		return false
+	}
 	packed, ok := w.lzf.compress(slices.Grow(w.packed[:0], len(b)), b, len(b)-compressMinSaving)
 	if cap(packed) <= scratchMax {
 		w.packed = packed
@@ -387,6 +398,7 @@ func (w *Writer) compressed(b []byte) bool {
 	if !ok {
 		return false
 	}
+	w.credit.earn(int64(len(b)), 1-float32(len(packed))/float32(len(b)))
 	w.buf = append(w.buf, lenEnc|encLZF)
 	w.buf = appendLen(w.buf, uint64(len(packed)))
 	w.buf = appendLen(w.buf, uint64(len(b)))
