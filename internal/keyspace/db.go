@@ -109,10 +109,21 @@ func (db *DB) Peek(k Key) entry.Entry {
 // Add creates the key k, which must not exist, with a collection as its value. The collection's root block must be in
 // the arena of k's stripe.
 func (db *DB) Add(w *Worker, k Key, t entry.Type, enc entry.Encoding, root arena.Ref) entry.Entry {
-	s := entry.Shape{Type: t, Encoding: enc, KeyLen: len(k.Name)}
+	return db.AddWithExpiry(w, k, t, enc, root, NoExpiry)
+}
+
+// AddWithExpiry is like Add, and also sets the key's expiry, which is a Unix time in milliseconds or NoExpiry.
+func (db *DB) AddWithExpiry(
+	w *Worker, k Key, t entry.Type, enc entry.Encoding, root arena.Ref, expiry int64,
+) entry.Entry {
+	s := entry.Shape{Type: t, Encoding: enc, KeyLen: len(k.Name), Expiry: expiry >= 0}
 	e := db.insert(w, k, &s)
 	e.SetRoot(root)
 	db.indexValue(w, k, e)
+	if s.Expiry {
+		e.SetExpiry(expiry)
+		db.indexExpiry(w, k, expiry)
+	}
 	return e
 }
 

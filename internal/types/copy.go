@@ -137,7 +137,7 @@ func copyEntries(step object.CopyStep, hash table.Hash, copyOne func(r arena.Ref
 	pos := step.Progress
 	var refs [64]arena.Ref
 	for pos.Index < src.Buckets() && step.More() {
-		if dst.GrowToward(step.Into, src.Len(), hash) {
+		if dst.GrowToward(step.Into, uint64(min(src.Len(), maxGrowAhead)), hash) {
 			continue
 		}
 		rest := src.Bucket(step.From, pos.Index, refs[:0])[pos.Offset:]
@@ -176,3 +176,7 @@ func (c *IncrementalCopy) copyItems(src, dst *tree.Tree, hint tree.Hint, copyOne
 	}
 	return dst.Len() == src.Len()
 }
+
+// maxGrowAhead is the number of entries beyond which the table of a copy is not grown in advance. It bounds the number
+// of empty buckets that one call of PopBatch has to remove if the copy is abandoned.
+const maxGrowAhead = 1 << 19

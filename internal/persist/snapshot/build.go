@@ -96,13 +96,18 @@ func (b *builder) checkCapacity(size int) error {
 	return ErrFull
 }
 
-// add stores the value under k, which must not exist, and returns the entry.
-func (b *builder) add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entry.Entry {
+// add stores the value under k, which must not exist, and returns the entry. expiry is a Unix time in milliseconds, or
+// keyspace.NoExpiry.
+func (b *builder) add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, expiry int64) entry.Entry {
 	switch {
 	case b.kind == rdb.KindString && b.root != 0:
-		return db.SetStringBlock(w, k, b.root, b.textLen)
+		e := db.SetStringBlock(w, k, b.root, b.textLen)
+		if expiry != keyspace.NoExpiry {
+			e = db.SetExpiry(w, k, e, expiry)
+		}
+		return e
 	case b.kind == rdb.KindString:
-		return db.SetString(w, k, b.text, keyspace.NoExpiry)
+		return db.SetString(w, k, b.text, expiry)
 	case b.hash != nil:
 		b.enc, b.root = b.hash.Take()
 	case b.set != nil:
@@ -121,7 +126,7 @@ func (b *builder) add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entry
 	if b.kind == rdb.KindModule {
 		t = b.objectType
 	}
-	e := db.Add(w, k, t, b.enc, b.root)
+	e := db.AddWithExpiry(w, k, t, b.enc, b.root, expiry)
 	if b.list != nil {
 		types.ListOf(b.a, e).AfterBuild(types.ListFill(b.cfg.ListMaxListpackSize))
 	}
@@ -367,7 +372,7 @@ func Restore(
 // Add stores the value under k, which must not exist, and returns the entry. r must not be used afterwards.
 func (r *Restored) Add(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) entry.Entry {
 	defer restoredPool.Put(r)
-	return r.build.add(w, db, k)
+	return r.build.add(w, db, k, keyspace.NoExpiry)
 }
 
 // Drop frees the value. r must not be used afterwards.

@@ -37,6 +37,8 @@
 //	Reader ─────┤
 //	            └─> batches for stripes 1, 3, 5 ... ──> worker 1
 //
+// The hash tables grow ahead of their keys, toward the sizes that the file announces; see keyspace.DB.Presize.
+//
 // A value that is too large for a batch is decoded by the first goroutine while it is read. Its long strings pass
 // through an offheap.Buffer, from which the data types take them with offheap.Move, so they are resident only once.
 //

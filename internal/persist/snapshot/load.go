@@ -78,7 +78,7 @@ type Loaded struct {
 // Load reads an RDB file into the keyspace. It may read past the end of the file. After an error, the keys loaded so
 // far remain in the keyspace.
 func Load(space *keyspace.Space, in io.Reader, o LoadOptions) (stats Loaded, err error) {
-	l := &loader{LoadOptions: o, space: space}
+	l := &loader{LoadOptions: o, space: space, hints: make([]sizeHint, space.Databases())}
 	options := rdb.ReadOptions{
 		NoChecksum: !o.Cfg.Rdbchecksum || o.SkipChecksum,
 		AnyVersion: o.Cfg.RdbVersionCheck == config.RdbVersionCheckRelaxed,
@@ -92,6 +92,7 @@ func Load(space *keyspace.Space, in io.Reader, o LoadOptions) (stats Loaded, err
 	inserters := l.startInserters()
 	err = l.readRecords(inserters)
 	l.stopInserters(inserters)
+	l.trimTables()
 	if failed := l.firstErr.Load(); failed != nil {
 		err = *failed
 	}
@@ -105,6 +106,7 @@ type loader struct {
 	space        *keyspace.Space
 	in           *rdb.Reader
 	mainInserter *inserter
+	hints        []sizeHint // indexed by database
 
 	reported         int64 // offset of the last progress report
 	progressInterval int64 // bytes between progress reports
@@ -118,6 +120,26 @@ type loader struct {
 	firstErr atomic.Pointer[error]
 
 	keys, expired, empty atomic.Int64
+}
+
+// sizeHint holds the numbers of keys and of keys with an expiry that the file announces for a database.
+type sizeHint struct {
+	keys, expires atomic.Uint64
+	given         bool // used only by the goroutine that parses the file
+}
+
+// trimTables gives back what has been allocated for keys that were announced but not loaded.
+func (l *loader) trimTables() {
+	for db := range l.hints {
+		if !l.hints[db].given {
+			continue
+		}
+		for stripe := range l.space.Stripes() {
+			l.mainInserter.lock(stripe)
+			l.space.DB(db).TrimTables(stripe)
+			l.mainInserter.unlock()
+		}
+	}
 }
 
 func (l *loader) dropsExpired() bool {
@@ -346,6 +368,11 @@ func (l *loader) handleMetadata(r *rdb.Record) error {
 		if r.DB >= uint64(l.space.Databases()) {
 			return fmt.Errorf("%w %d databases. Exiting", ErrDatabases, l.space.Databases())
 		}
+	case rdb.RecordResizeDB:
+		hint := &l.hints[r.DB]
+		hint.keys.Store(r.Keys)
+		hint.expires.Store(r.Expires)
+		hint.given = true
 	case rdb.RecordFunction:
 		if l.Function != nil {
 			return l.Function(string(r.Aux))
@@ -476,10 +503,9 @@ func (f *inserter) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decodeVal
 		}
 		db.Delete(f.w, k, false)
 	}
-	e := f.build.add(f.w, db, k)
-	if r.Expire >= 0 {
-		e = db.SetExpiry(f.w, k, e, r.Expire)
-	}
+	e := f.build.add(f.w, db, k, max(r.Expire, keyspace.NoExpiry))
+	hint := &l.hints[r.DB]
+	db.Presize(k, hint.keys.Load(), hint.expires.Load())
 	if l.Cfg.Compatibility == config.ValkeyCompatible && e.Type() != entry.String && e.Volatile() && l.dropsExpired() {
 		types.Expire(db.Arena(k), e, f.w.Now, math.MaxInt, func([]byte) {})
 		if types.NumItems(db.Arena(k), e) == 0 {

@@ -56,19 +56,25 @@ func (t *Table) split(a *arena.Arena, hash Hash) {
 	t.pack(a, src)
 }
 
-// maxGrowAhead is the number of entries beyond which GrowToward does not grow a table. It bounds the number of empty
-// buckets that one call of PopBatch has to remove if the table is never filled.
-const maxGrowAhead = 1 << 19
-
 // GrowToward adds one bucket if the table is too small for n entries, and reports whether it did. Growing a table
 // before it is filled saves rehashing its entries. An empty table does not grow, because PopBatch would not free it.
-func (t *Table) GrowToward(a *arena.Arena, n int, hash Hash) bool {
-	if t.count == 0 || 2*uint64(min(n, maxGrowAhead)) <= growAt*uint64(t.size) {
+func (t *Table) GrowToward(a *arena.Arena, n uint64, hash Hash) bool {
+	if t.count == 0 || n <= growAt*uint64(t.size)/2 {
 		return false
 	}
 	t.split(a, hash)
 	return true
 }
+
+// Trim removes the buckets that GrowToward has added in vain, until the load is no lower than Delete would leave it.
+func (t *Table) Trim(a *arena.Arena) {
+	for t.isSparse() {
+		t.merge(a)
+	}
+}
+
+// isSparse reports whether the load is so low that the table should shrink.
+func (t *Table) isSparse() bool { return 2*uint64(t.count) < shrinkAt*uint64(t.size) && t.size > 1 }
 
 // pack moves the entries of a chain to its front and frees the overflow buckets that become empty.
 func (t *Table) pack(a *arena.Arena, head *bucket) {
@@ -98,7 +104,7 @@ func (t *Table) pack(a *arena.Arena, head *bucket) {
 }
 
 // merge removes the last bucket and moves its entries back to the bucket it was split from.
-func (t *Table) merge(a *arena.Arena, _ Hash) {
+func (t *Table) merge(a *arena.Arena) {
 	last := t.size - 1
 	to := t.bucket(a, last-1<<(bits.Len32(last)-1))
 	from := t.bucket(a, last)

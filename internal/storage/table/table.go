@@ -211,7 +211,7 @@ func (t *Table) put(a *arena.Arena, b *bucket, tag uint8, r arena.Ref) {
 
 // Delete removes the current entry of p, whose hash is h, and invalidates p. It merges one bucket if the load is low.
 // It does not free the entry's block.
-func (t *Table) Delete(a *arena.Arena, h uint64, p Probe, hash Hash) {
+func (t *Table) Delete(a *arena.Arena, h uint64, p Probe, _ Hash) {
 	p.b.tags[p.slot], p.b.refs[p.slot] = 0, 0
 	t.count--
 	if b := t.bucket(a, t.index(h)); b.next != 0 {
@@ -219,8 +219,8 @@ func (t *Table) Delete(a *arena.Arena, h uint64, p Probe, hash Hash) {
 	}
 	if t.count == 0 {
 		t.free(a)
-	} else if 2*uint64(t.count) < shrinkAt*uint64(t.size) && t.size > 1 {
-		t.merge(a, hash)
+	} else if t.isSparse() {
+		t.merge(a)
 	}
 }
 
