@@ -42,7 +42,7 @@
 //
 // A Snapshot passes a point-in-time view of all keys to a SnapshotSink without forking. It is copy-on-write per entry:
 // a background scan captures the entries one by one, and a writer captures an entry first if the scan has not reached
-// it.
+// it. Several goroutines can share the scan (SnapshotScanner).
 //
 //	small value    passed to SnapshotSink.Key immediately
 //	large value    frozen (see package types), then read by the scan in short steps under the stripe's lock;

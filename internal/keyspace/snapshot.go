@@ -3,6 +3,7 @@ package keyspace
 import (
 	"sync"
 	"sync/atomic"
+	"unsafe"
 
 	"vermilion/internal/base/prefetch"
 	"vermilion/internal/storage/arena"
@@ -22,21 +23,33 @@ import (
 // writers can still change it, but they keep the old elements for the snapshot (see types.Frozen). Frozen values are
 // queued, and Walk later reads them in steps.
 //
+// Other goroutines can share the scan with Walk; see SnapshotScanner.
+//
 // The snapshot keeps references to the tables and arenas. If Space.ReplaceWith replaces all data, the old tables and
 // arenas live until the snapshot ends.
 type Snapshot struct {
 	s          *Space
 	sink       SnapshotSink
-	bit        bool // the value that the snapshot bit has in captured and new entries
-	partitions [][]partition
-	arenas     []*arena.Arena // indexed by stripe
-	aborted    bool           // no more entries are passed to the sink
-	complete   bool           // Walk has read everything; owned by the goroutine that calls Walk
-	mu         sync.Mutex     // protects queue; no other lock is taken under it
-	queue      []frozenKey    // the frozen values, oldest first
-	copied     atomic.Int64   // the sum of frozenKey.copied over queue
+	bit        bool              // the value that the snapshot bit has in captured and new entries
+	partitions [][]partition     // indexed by database; nil for one that was empty
+	scans      [][]partitionScan // indexed like partitions
+	usedDBs    []int             // the databases that were not empty
+	unclaimed  atomic.Int64      // the number of partitions of usedDBs that no helper has taken; may become negative
+	arenas     []*arena.Arena    // indexed by stripe
+	aborted    bool              // no more entries are passed to the sink
+	complete   bool              // Walk has read everything; owned by the goroutine that calls Walk
+	mu         sync.Mutex        // protects queue; no other lock is taken under it
+	queue      []frozenKey       // the frozen values, oldest first
+	copied     atomic.Int64      // the sum of frozenKey.copied over queue
 	ended      atomic.Bool
+	longSteps  atomic.Bool
 	writers    waitingWriters // see snapshot_backlog.go
+}
+
+// partitionScan is the progress of the scan of one partition. The lock of the partition's stripe protects it.
+type partitionScan struct {
+	cursor uint64
+	done   bool
 }
 
 // frozenKey is a key whose value is frozen.
@@ -70,6 +83,8 @@ type SnapshotSink interface {
 
 const (
 	snapshotBytes    = 64 << 10 // approximate bytes captured per lock acquisition
+	longStepBuckets  = 8        // buckets scanned per lock acquisition; see SetLongSteps
+	prefetchedBytes  = 256      // of each entry; the CPU prefetches the rest of a longer one by itself
 	snapshotElements = 256      // elements of a large value read per lock acquisition
 )
 
@@ -86,9 +101,13 @@ func (s *Space) BeginSnapshot(sink SnapshotSink) *Snapshot {
 		partitions := db.partitions
 		if db.isEmpty() { // in a cluster, even an unused database has 16,384 partitions
 			partitions = nil
+		} else {
+			sn.usedDBs = append(sn.usedDBs, db.Index)
 		}
 		sn.partitions = append(sn.partitions, partitions)
+		sn.scans = append(sn.scans, make([]partitionScan, len(partitions)))
 	}
+	sn.unclaimed.Store(int64(len(sn.usedDBs) * s.partitions))
 	s.snapshot = sn
 	return sn
 }
@@ -100,44 +119,64 @@ func (sn *Snapshot) Walk(w *Worker) (complete bool) {
 	return sn.complete
 }
 
+// SetLongSteps selects whether a step of the scan takes several buckets instead of one. That is faster, because more
+// cache misses overlap, but a command that needs the stripe then has to sleep. Any goroutine may call it.
+func (sn *Snapshot) SetLongSteps(on bool) { sn.longSteps.Store(on) }
+
 // captureAll captures all remaining entries in small steps. After each step it calls afterStep without holding locks.
 // If afterStep returns false, captureAll stops and returns false.
 func (sn *Snapshot) captureAll(w *Worker, afterStep func() bool) bool {
-	for db, parts := range sn.partitions {
-		for i := range parts {
-			for cursor, more := uint64(0), true; more; {
-				cursor, more = sn.step(w, db, i, cursor)
-				if !afterStep() {
-					return false
-				}
-			}
+	for scanner := sn.newFullScanner(w); scanner.Step(); {
+		if !afterStep() {
+			return false
 		}
 	}
 	return afterStep() // there may have been no step
 }
 
-// step captures entries at cursor in partition i of a database. It returns the next cursor and whether there is more.
-func (sn *Snapshot) step(w *Worker, db, i int, cursor uint64) (next uint64, more bool) {
+// step captures the next entries of partition i of a database, and reports whether there are more.
+func (sn *Snapshot) step(w *Worker, db, i int) (more bool) {
 	w.Enter()
 	defer w.Leave()
 	stripe := i & (len(sn.arenas) - 1)
 	w.LockStripe(stripe)
 	defer w.Unlock()
-	a := sn.arenas[stripe]
-	w.refs, next = sn.partitions[db][i].keys.Walk(a, cursor, w.refs[:0])
-	for _, r := range w.refs {
-		prefetch.ForWrite(a.Ptr(r)) // overlap the cache misses
+	a, scan := sn.arenas[stripe], &sn.scans[db][i]
+	buckets := 1
+	if sn.longSteps.Load() {
+		buckets = longStepBuckets
 	}
+	next := *scan
+	w.refs = w.refs[:0]
+	for n := 0; n < buckets && !next.done; n++ {
+		w.refs, next.cursor = sn.partitions[db][i].keys.Walk(a, next.cursor, w.refs)
+		next.done = next.cursor == 0
+	}
+	prefetchEntries(a, w.refs)
 	weight := 0
 	for _, r := range w.refs {
 		if weight > snapshotBytes {
-			return cursor, true // return the same cursor; the next call skips the entries already captured
+			return true // keep the cursor; the next step skips the entries already captured
 		}
 		if e := entry.At(a, r); e.SnapshotBit() != sn.bit {
 			weight += sn.capture(w, stripe, db, e)
 		}
 	}
-	return next, next != 0
+	*scan = next
+	return !next.done
+}
+
+// prefetchEntries prefetches entries that are about to be captured.
+func prefetchEntries(a *arena.Arena, refs []arena.Ref) {
+	const cacheLine = 64
+	for _, r := range refs {
+		prefetch.ForWrite(a.Ptr(r)) // the snapshot bit is in the first line
+		size := min(a.Size(r), prefetchedBytes)
+		for offset := cacheLine; offset < size; offset += cacheLine {
+			prefetch.Line(unsafe.Add(a.Ptr(r), offset))
+		}
+		prefetch.Line(unsafe.Add(a.Ptr(r), size-1)) // entries are not aligned to lines
+	}
 }
 
 // readFrozen reads all frozen values, oldest first. It returns false if the sink aborts.

@@ -47,6 +47,14 @@ func Throttle() {
 	}
 }
 
+// WithinQuota returns numCPU, or the process's CPU quota in whole cores if that is lower. The result is at least 1.
+func WithinQuota(numCPU int) int {
+	if limit := cgroupLimit("/", runtime.NumCPU()); limit != 0 {
+		return min(numCPU, max(int(limit), 1))
+	}
+	return numCPU
+}
+
 // pause returns how long background work must sleep now.
 func (a *allowance) pause(now time.Duration) time.Duration {
 	a.mu.Lock()

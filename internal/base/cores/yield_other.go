@@ -19,5 +19,8 @@ func Throttle() {}
 // Usable returns the number of CPUs on which the process may run.
 func Usable() int { return runtime.NumCPU() }
 
+// WithinQuota returns numCPU, because CPU quotas are only detected on Linux.
+func WithinQuota(numCPU int) int { return numCPU }
+
 // LowerPriority does nothing, because thread priorities are only set on Linux.
 func LowerPriority() {}

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -48,20 +49,25 @@ func (p *chunkState) finish(d rdb.Fragment) chunk {
 // chunkQueue passes finished chunks from the goroutines that encode keys to the goroutine that writes the snapshot.
 type chunkQueue struct {
 	mu    sync.Mutex
-	full  []chunk
+	plain []chunk        // have strings to compress
+	ready []chunk        // can be written as they are
 	spare []rdb.Fragment // buffers of written chunks, for reuse
 
 	pushed, popped atomic.Int64 // total memory of the chunks that have entered and left the queue, in bytes
 }
 
 // maxSpareChunks is the maximum number of buffers kept for reuse.
-const maxSpareChunks = 32
+const maxSpareChunks = 64
 
 // push queues a finished chunk.
 func (p *chunkQueue) push(c chunk) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.full = append(p.full, c)
+	if c.NeedsCompression() {
+		p.plain = append(p.plain, c)
+	} else {
+		p.ready = append(p.ready, c)
+	}
 	p.pushed.Add(int64(c.Memory()))
 }
 
@@ -81,17 +87,24 @@ func (p *chunkQueue) QueuedBytes() int { return int(p.pushed.Load() - p.popped.L
 // totalQueued returns the memory of all chunks queued so far, in bytes.
 func (p *chunkQueue) totalQueued() int64 { return p.pushed.Load() }
 
-// pop removes and returns a queued chunk. The order is unspecified.
+// pop removes and returns a queued chunk. It prefers those that are ready; otherwise the order is unspecified.
 func (p *chunkQueue) pop() (c chunk, ok bool) {
+	if c, ok = p.popFrom(&p.ready); ok {
+		return c, true
+	}
+	return p.popFrom(&p.plain)
+}
+
+// popFrom is like pop for one of the two lists of p.
+func (p *chunkQueue) popFrom(list *[]chunk) (c chunk, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	n := len(p.full)
-	if n == 0 {
+	last := len(*list) - 1
+	if last < 0 {
 		return c, false
 	}
-	c = p.full[n-1]
-	p.full[n-1] = chunk{}
-	p.full = p.full[:n-1]
+	c = (*list)[last]
+	*list = slices.Delete(*list, last, last+1)
 	p.popped.Add(int64(c.Memory()))
 	return c, true
 }

@@ -179,6 +179,9 @@ func (s *CommandSaver) All(w *keyspace.Worker, write func([]byte) error, throttl
 	return writeAll(s, s.space, w, write, throttle)
 }
 
+// NewCompressor is like [Saver.NewCompressor], but commands are not compressed.
+func (s *CommandSaver) NewCompressor() (compress func() bool) { return func() bool { return false } }
+
 // End writes all remaining data; see [Saver.End].
 func (s *CommandSaver) End(write func([]byte) error) error {
 	for i := range s.stripes {

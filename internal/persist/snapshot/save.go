@@ -28,6 +28,9 @@ import (
 // The only work done under a stripe's lock is copying a key and its value into a chunk. The walker compresses and
 // writes the chunks without holding any lock. A value must be contiguous in the stream, so chunks stay queued while a
 // large value is being written. The walker writes long strings without a lock or a copy; see WriteDirect.
+//
+// Further goroutines can help the walker: they call Key as an event loop does, and compress queued chunks; see
+// NewCompressor.
 type Saver struct {
 	valueWriter // encodes the elements of the current large value; used only by the walker
 
@@ -119,6 +122,7 @@ func Options(cfg *config.Config, version int) rdb.WriteOptions {
 func NewSaver(
 	space *keyspace.Space, w *keyspace.Worker, cfg *config.Config, info rdb.Info, o rdb.WriteOptions,
 ) *Saver {
+	o.SkipIncompressible = true
 	s := &Saver{
 		policy: cfg.MaxmemoryPolicy, space: space, stripes: make([]stripeSaver, space.Stripes()),
 		db: -1, version: o.Version, searchIndexData: info.IndexData,
@@ -295,6 +299,21 @@ func (s *Saver) End(write func([]byte) error) error {
 		}
 	}
 	return s.main.End()
+}
+
+// NewCompressor returns a function that compresses one queued chunk, so that Drain only has to write it, and reports
+// whether there was such a chunk. Different compressors may run concurrently with each other and with the walker, but
+// not with End. Only the walker may call NewCompressor.
+func (s *Saver) NewCompressor() (compress func() bool) {
+	w := rdb.NewWriter(nil, s.main.Options())
+	return func() bool {
+		c, ok := s.chunkQueue.popFrom(&s.chunkQueue.plain)
+		if ok {
+			c.Fragment = w.CompressFragment(c.Fragment)
+			s.chunkQueue.push(c)
+		}
+		return ok
+	}
 }
 
 func (s *Saver) writeChunk(p chunk) {

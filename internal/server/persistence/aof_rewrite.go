@@ -200,7 +200,7 @@ func (p *Persistence) writeRewrite(r *rewrite, dir string) error {
 	}
 	var write func([]byte) error // may stay nil: a canceled snapshot writes nothing
 	if file != nil {
-		write = file.Write
+		write, r.AwaitSync = file.Write, file.awaitSync
 	}
 	if walkErr := p.WriteSnapshot(r.BackgroundSave, write); err == nil {
 		err = walkErr

@@ -5,9 +5,9 @@
 // # Snapshots
 //
 // The server does not fork. BGSAVE holds the gate exclusively for a moment to start a copy-on-write snapshot of the
-// keyspace, and a background goroutine then walks the data. The file keeps a temporary name until it is fully synced.
-// One snapshot runs at a time, and the others wait in a queue; see queue.go. [Persistence.Replace] replaces the dataset
-// with the snapshot of a master or of a Raft group.
+// keyspace, and background goroutines then walk the data; see walkers.go. The file keeps a temporary name until it is
+// fully synced. One snapshot runs at a time, and the others wait in a queue; see queue.go. [Persistence.Replace]
+// replaces the dataset with the snapshot of a master or of a Raft group.
 //
 // Operations that cancel a snapshot (FLUSHALL, DEBUG RELOAD, a full synchronization from a master) do not wait for it
 // to end; see cancel.go. If the snapshot is already renaming its file when it is canceled, the rename completes, and

@@ -2,6 +2,7 @@ package persistence
 
 import (
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -23,13 +24,10 @@ type File struct {
 	dir             string
 	tempName        string
 	f               fsys.File
-	written         int64 // bytes written since the last fsync
-	incrementalSync bool  // rdb-save-incremental-fsync
-	base            bool  // the file is a new AOF base, not the RDB file
+	syncing         *fsys.SyncingWriter // writes to f if incrementalSync is set
+	incrementalSync bool                // rdb-save-incremental-fsync
+	base            bool                // the file is a new AOF base, not the RDB file
 }
-
-// syncStep is the number of bytes between incremental fsyncs, which keep the final fsync short.
-const syncStep = 4 << 20
 
 // CreateRDB creates a temporary RDB file named tempName in dir. Any goroutine may call it.
 func (p *Persistence) CreateRDB(dir, tempName string, incrementalSync bool) (*File, error) {
@@ -45,20 +43,18 @@ func (p *Persistence) CreateRDB(dir, tempName string, incrementalSync bool) (*Fi
 // create opens the file under its temporary name.
 func (r *File) create() (err error) {
 	r.f, err = r.fs.OpenFile(filepath.Join(r.dir, r.tempName), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
+	r.syncing = fsys.NewSyncingWriter(r.f)
 	return err
 }
 
 // Write appends b to the file.
 func (r *File) Write(b []byte) error {
-	if _, err := r.f.Write(b); err != nil {
-		return r.writeError("rdbSaveRio", err)
+	var out io.Writer = r.f
+	if r.incrementalSync {
+		out = r.syncing
 	}
-	r.written += int64(len(b))
-	if r.incrementalSync && r.written >= syncStep {
-		r.written = 0
-		if err := r.f.Sync(); err != nil {
-			return r.writeError("rdbSaveRio", err)
-		}
+	if _, err := out.Write(b); err != nil {
+		return r.writeError("rdbSaveRio", err)
 	}
 	return nil
 }
@@ -72,8 +68,19 @@ func (r *File) Finish(encoder snapshotEncoder) error {
 	return r.Sync()
 }
 
+// awaitSync waits for the incremental sync that is running, and returns an error if any has failed.
+func (r *File) awaitSync() error {
+	if err := r.syncing.Wait(); err != nil {
+		return r.writeError("fsync", err)
+	}
+	return nil
+}
+
 // Sync fsyncs and closes the file.
 func (r *File) Sync() error {
+	if err := r.awaitSync(); err != nil {
+		return err
+	}
 	if err := r.f.Sync(); err != nil {
 		return r.writeError("fsync", err)
 	}
@@ -102,6 +109,7 @@ func (r *File) Rename(name string) error {
 // Remove deletes the temporary file. It has no effect after Rename.
 func (r *File) Remove() {
 	if r.f != nil {
+		_ = r.syncing.Wait() // the content is no longer needed
 		_ = r.f.Close()
 	}
 	_ = r.fs.Remove(filepath.Join(r.dir, r.tempName)) // the file may already be gone

@@ -73,7 +73,7 @@ type Persistence struct {
 	// OnResumable is called at startup if a replica's RDB file allows a partial resynchronization.
 	OnResumable func()
 
-	walker         *keyspace.Worker   // walks the keyspace for snapshots
+	walkers        []*keyspace.Worker // walk the keyspace for snapshots; see newWalkers
 	Loaders        []*keyspace.Worker // used for loading
 	ShutdownSignal atomic.Int32       // number of a pending shutdown signal, or 0
 
@@ -114,7 +114,7 @@ func (p *Persistence) initPersistence() {
 	p.lastSave.Store(p.engine.Lifecycle.Started.Unix())
 	p.lastSaveSecs = -1
 	p.AOF.init()
-	p.walker, p.queue.ender = p.space.NewWorker(), p.space.NewWorker()
+	p.walkers, p.queue.ender = p.newWalkers(), p.space.NewWorker()
 	if !p.cfg.Sentinel { // a Sentinel has no data to load
 		p.SetLoading(&Loading{LoadState: engine.LoadState{Began: p.engine.Lifecycle.Started}})
 	}

@@ -44,7 +44,7 @@ type snapshotQueue struct {
 	reservedUntil time.Time
 
 	enderMu simtime.Mutex    // guards ender; acquired before the gate
-	ender   *keyspace.Worker // runs EndSnapshot, during which the next snapshot may already use the walker
+	ender   *keyspace.Worker // runs EndSnapshot, during which the next snapshot may already use the walkers
 }
 
 // snapshotRunning reports whether a snapshot is running, or a canceled snapshot or a stopped AOF log is still using its

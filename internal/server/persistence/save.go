@@ -42,27 +42,33 @@ type BackgroundSave struct {
 	canceled atomic.Bool // set by Cancel
 	isBGSAVE bool        // INFO reports it as a BGSAVE
 	diskless bool        // it goes to the sockets of replicas
-	// walker is the worker that traverses the keyspace. If another worker is about to modify a key that the traversal
-	// has not reached, that worker encodes the key first.
-	walker *keyspace.Worker
-	Done   chan struct{}
+	// walkers are the workers that traverse the keyspace; see walkers.go. If another worker is about to modify a key
+	// that they have not reached, that worker encodes the key first.
+	walkers []*keyspace.Worker
+	Done    chan struct{}
 
 	OnCancel func() // called on cancellation; may be nil
 	// IsUrgent reports whether clients gain more from the end of the snapshot than from its CPU time. It may be nil.
+	// Calls may be concurrent.
 	IsUrgent func() bool
+	// AwaitSync waits for the background sync of the output, if there is one. It is called after each write while
+	// clients leave no core for that sync. It may be nil.
+	AwaitSync func() error
 
 	awaitCommit func() bool // see changelog.Log.CommitWaiter
 
 	Copied atomic.Int64 // bytes that were encoded early because their keys were about to be modified (copy-on-write)
 
-	// Used only by the goroutine that traverses the keyspace.
-	write        func([]byte) error
-	err          error
-	pace         pacer
 	rates        *engine.Rates // client request rates
-	sliceStart   time.Time     // start of the current time slice; see throttle
-	pause        time.Duration
-	maxUnwritten int // the traversal does not sleep if the snapshot's backlog has more bytes than this
+	pause        time.Duration // see slicePause
+	maxUnwritten int           // the walkers do not sleep if the snapshot's backlog has more bytes than this
+	helpers      helperGroup
+
+	// Used only by the main walker.
+	write      func([]byte) error
+	err        error
+	pace       pacer
+	sliceStart time.Time // start of the current time slice; see throttle
 }
 
 // snapshotEncoder encodes a snapshot, either in RDB format or as commands.
@@ -73,6 +79,7 @@ type snapshotEncoder interface {
 	WriteDirect(write func([]byte) error, visit func()) error
 	EndLarge()
 	Drain(write func([]byte) error) error
+	NewCompressor() (compress func() bool)
 	End(write func([]byte) error) error
 	// All encodes the whole dataset at once; w holds the gate exclusively.
 	All(w *keyspace.Worker, write func([]byte) error, pace func()) error
@@ -264,7 +271,7 @@ func (p *Persistence) BeginDiskless(w *keyspace.Worker, o rdb.WriteOptions) *Bac
 func (p *Persistence) beginSnapshot(enc snapshotEncoder) *BackgroundSave {
 	b := &BackgroundSave{
 		snapshotEncoder: enc, cfg: p.cfg,
-		Began: time.Now(), dirty: p.dirty(), imports: p.cfg.ImportMode, walker: p.walker, Done: make(chan struct{}),
+		Began: time.Now(), dirty: p.dirty(), imports: p.cfg.ImportMode, walkers: p.walkers, Done: make(chan struct{}),
 		rates: &p.engine.Cron.Rates, pause: p.slicePause(), pace: pacer{enabled: p.cfg.RdbKeySaveDelay != 0},
 		maxUnwritten: unwrittenLimit(p.engine.UsedMemory()), awaitCommit: p.changes.CommitWaiter(),
 	}
@@ -287,7 +294,7 @@ func (b *BackgroundSave) Key(w *keyspace.Worker, db int, a *arena.Arena, e entry
 	if b.IsCanceled() {
 		return
 	}
-	if w != b.walker {
+	if !b.isWalker(w) {
 		b.Copied.Add(int64(snapshot.Bytes(a, e)))
 	}
 	b.snapshotEncoder.Key(w, db, a, e)
@@ -323,13 +330,12 @@ func (b *BackgroundSave) BetweenSteps() bool {
 
 // keyDelay returns the current value of rdb-key-save-delay.
 func (b *BackgroundSave) keyDelay() int {
-	b.walker.Enter()
-	defer b.walker.Leave()
+	b.walkers[0].Enter()
+	defer b.walkers[0].Leave()
 	return b.cfg.RdbKeySaveDelay
 }
 
-// The keyspace traversal runs in time slices. After each slice it yields the CPU, or sleeps if clients keep the server
-// busy.
+// A walker runs in time slices. After each slice it yields the CPU, or sleeps if clients keep the server busy.
 const (
 	timeSlice = 250 * time.Microsecond
 	busyRate  = 10_000 // commands per second at which the server counts as busy
@@ -348,13 +354,20 @@ func (p *Persistence) slicePause() time.Duration {
 	return timeSlice * 3 / 2
 }
 
-// throttle yields or sleeps at the end of a time slice. Commands that modify keys keep adding encoded data while the
-// traversal sleeps. The more data is waiting to be written, the shorter the sleep, so that the snapshot never has to
-// catch up in one burst.
+// throttle ends the main walker's time slice if it is over.
 func (b *BackgroundSave) throttle() {
 	if time.Since(b.sliceStart) < timeSlice {
 		return
 	}
+	b.adaptToLoad()
+	b.rest()
+	b.sliceStart = time.Now()
+}
+
+// rest yields or sleeps at the end of a walker's time slice. Commands that modify keys keep adding encoded data while
+// the walker sleeps. The more data is waiting to be written, the shorter the sleep, so that the snapshot never has to
+// catch up in one burst.
+func (b *BackgroundSave) rest() {
 	headroom := b.maxUnwritten - int(b.data.Backlog())
 	urgent := b.data.HoldsUpWriters() || (b.IsUrgent != nil && b.IsUrgent())
 	if headroom > 0 && !urgent && b.rates.Get(engine.RateCommands) >= busyRate {
@@ -363,14 +376,17 @@ func (b *BackgroundSave) throttle() {
 	} else {
 		cores.Yield()
 	}
-	b.sliceStart = time.Now()
 }
 
-// WriteSnapshot traverses the dataset and calls writeFn with the encoded bytes. It always ends the keyspace snapshot.
+// WriteSnapshot traverses the dataset and calls writeFn with the encoded bytes, on the calling goroutine. It always
+// ends the keyspace snapshot.
 func (p *Persistence) WriteSnapshot(b *BackgroundSave, writeFn func([]byte) error) error {
 	b.write = func(chunk []byte) (err error) {
 		if len(chunk) != 0 {
 			err = writeFn(chunk)
+		}
+		if err == nil && b.helpers.allBusy && b.AwaitSync != nil {
+			err = b.AwaitSync()
 		}
 		b.throttle()
 		return err
@@ -378,11 +394,13 @@ func (p *Persistence) WriteSnapshot(b *BackgroundSave, writeFn func([]byte) erro
 	if !b.awaitCommit() { // no file or replica may get changes that a Raft group then discards
 		b.Cancel()
 	}
-	b.data.Walk(p.walker)
+	b.prepareHelpers(p.cfg.AutoIoThreads, p.engine.Poll.Loops())
+	b.data.Walk(b.walkers[0])
+	b.helpers.stop()
 	if b.err != nil {
 		b.Cancel()
 	}
-	b.data.End(p.walker)
+	b.data.End(b.walkers[0])
 	if b.err != nil {
 		return b.err
 	}
@@ -429,6 +447,7 @@ func (p *Persistence) saveTo(b *BackgroundSave, dir string, incrementalSync bool
 		_ = p.WriteSnapshot(b, nil)
 		return err
 	}
+	b.AwaitSync = file.awaitSync
 	if err = p.WriteSnapshot(b, file.Write); err == nil {
 		if err = file.Finish(b); err == nil {
 			err = install(file)

@@ -2,6 +2,7 @@ package raftdir
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
@@ -216,13 +217,16 @@ func randomID() uint64 {
 }
 
 // writeFile creates a file with the output of fill, atomically and durably.
+// The writer that fill receives is a *fsys.SyncingWriter.
 func (d Dir) writeFile(name string, fill func(io.Writer) error) error {
 	temp := d.Join(name + ".tmp")
 	f, err := d.FS.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
 	if err != nil {
 		return err
 	}
-	if err = fill(&syncingWriter{file: f}); err == nil {
+	w := fsys.NewSyncingWriter(f) // one long sync at the end would also delay those of the log
+	err = fill(w)
+	if err = cmp.Or(err, w.Wait()); err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err == nil {
@@ -260,23 +264,6 @@ func (d Dir) ReadChecked(name string) ([]byte, error) {
 		return nil, errors.New("wrong checksum")
 	}
 	return content, nil
-}
-
-// syncingWriter syncs a file at intervals. One long fsync at the end would also delay those of the log.
-type syncingWriter struct {
-	file     fsys.File
-	unsynced int
-}
-
-func (w *syncingWriter) Write(p []byte) (int, error) {
-	const interval = 4 << 20
-	n, err := w.file.Write(p)
-	w.unsynced += n
-	if err != nil || w.unsynced < interval {
-		return n, err
-	}
-	w.unsynced = 0
-	return n, w.file.Sync()
 }
 
 // CheckPresent returns an error if the node's files have been deleted. Writes to the open log would still succeed.

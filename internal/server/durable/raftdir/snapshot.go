@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/protocol/raftgroup"
 )
 
@@ -26,8 +27,16 @@ func (s summer) Write(p []byte) (int, error) {
 // CreateSnapshot writes a new snapshot file with the output of fill.
 func (d Dir) CreateSnapshot(fill func(io.Writer) error) (file raftgroup.SnapshotFile, err error) {
 	file.Name = fmt.Sprintf("%s%016x.rdb", snapshotPrefix, randomID())
-	err = d.writeFile(file.Name, func(w io.Writer) error { return fill(io.MultiWriter(w, summer{&file})) })
+	err = d.writeFile(file.Name, func(w io.Writer) error {
+		return fill(SnapshotWriter{io.MultiWriter(w, summer{&file}), w.(*fsys.SyncingWriter).Wait})
+	})
 	return file, err
+}
+
+// SnapshotWriter is the writer that CreateSnapshot passes to fill.
+type SnapshotWriter struct {
+	io.Writer
+	AwaitSync func() error // see fsys.SyncingWriter.Wait
 }
 
 // ReadSnapshot passes the content of a snapshot file to consume. If the file differs from its description, it returns

@@ -11,6 +11,7 @@ import (
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/protocol/raftgroup"
 	"vermilion/internal/server/durable/raftbus"
+	"vermilion/internal/server/durable/raftdir"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/persistence"
 )
@@ -82,6 +83,9 @@ func (g *Group) drainSnapshot(
 	walked := false
 	err := create(func(w io.Writer) error {
 		walked = true
+		if file, ok := w.(raftdir.SnapshotWriter); ok {
+			b.AwaitSync = file.AwaitSync
+		}
 		return g.persist.WriteSnapshot(b, func(chunk []byte) error {
 			_, err := w.Write(chunk)
 			return err

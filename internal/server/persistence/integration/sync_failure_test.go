@@ -193,3 +193,24 @@ func TestFailedSyncOnReplica(t *testing.T) {
 	replica.Want("get meanwhile", "1")
 	disk.wantDurable(t, ts)
 }
+
+// TestFailedIncrementalSync checks that a save fails if its only incremental sync does, although that runs in the
+// background and the final sync would succeed.
+func TestFailedIncrementalSync(t *testing.T) {
+	files, data := onFaulty(t)
+	c := servertest.Start(t, 1, data).Dial()
+	c.Want("config set rdbcompression no", "OK")
+	c.Want("debug populate 5000 key 1000", "OK")
+	var failed atomic.Bool
+	files.SetHook(func(op faulty.Op, _ string) error {
+		if op == faulty.Sync && !failed.Swap(true) {
+			return syscall.EIO
+		}
+		return nil
+	})
+	c.Line("bgsave")
+	c.AwaitField("rdb_bgsave_in_progress", "0")
+	if status := c.InfoField("rdb_last_bgsave_status"); status != "err" || len(names(t, files)) != 0 {
+		t.Errorf("the status is %s, and the files are %v", status, names(t, files))
+	}
+}
