@@ -424,7 +424,7 @@ type Config struct {
 	RaftProxyPort       int      // port that relays clients to the leader; 0 for none
 	RaftSentinelPort    int      // port that behaves like a Sentinel; 0 for none
 	RaftDir             string   // directory of the log and the snapshots, in dir
-	RaftElectionTimeout int      // ms without a leader after which a node starts an election
+	RaftElectionTimeout int      // ms of silence from the leader after which a node starts an election
 	RaftSnapshotLogSize int64    // minimum bytes of log since the last snapshot before the next one is written
 	RaftMaxLogFormat    int      // the newest log format to which this node lets the group switch
 	RaftVerifyInterval  int      // seconds between the background comparisons of the nodes' data; 0 for none

@@ -12,10 +12,13 @@
 // new leader soon receives some. A command that gets no reply may take effect at any later time, or never. A command
 // that is refused with READONLY, MASTERDOWN or LOADING must have no effect.
 //
+// TestFailoversAfterResets plays such rounds with faults that close the leader's connections, whether or not it lives,
+// and with round trips of 1, 50 and 200 ms.
+//
 // TestSlotMoves does the same in a durable cluster. In each round, the keys' slots migrate to another shard, and a
 // fault strikes a leader, a group or both groups at one step of the migration.
 //
-// Both tests divide their rounds among worlds with consecutive seeds. TestFailoversWithProcesses and
+// These tests divide their rounds among worlds with consecutive seeds. TestFailoversWithProcesses and
 // TestSlotMovesWithProcesses use the same lists of faults, and play one round of each that needs no simulation.
 //
 // The other tests each tell the story of one incident, such as a lost quorum, a damaged log or a wrong configuration,

@@ -16,7 +16,7 @@ import (
 )
 
 var (
-	failoversFlag = flag.Int("failovers", 0, "run TestFailovers until there were `n` failovers, whatever the scale")
+	failoversFlag = flag.Int("failovers", 0, "run each test of failovers until there were `n`, whatever the scale")
 	faultsFlag    = flag.String("faults", "", "inject only the faults whose names match this `regexp`")
 )
 
@@ -30,11 +30,11 @@ const failoversPerWorld = 25
 func TestFailovers(t *testing.T) {
 	t.Parallel()
 	wanted := cmp.Or(*failoversFlag, campaign.Size(t, 250))
-	inWorlds(t, wanted, failoversPerWorld, runFailovers)
+	inWorlds(t, wanted, failoversPerWorld, func(s stage, wanted int) { runFailovers(s, faults, wanted) })
 }
 
-// runFailovers injects all faults in random order, and repeats that until there were enough failovers.
-func runFailovers(s stage, wanted int) {
+// runFailovers injects the faults in random order, and repeats that until there were enough failovers.
+func runFailovers(s stage, faults []fault, wanted int) {
 	t := s.t
 	g := grouptest.New(t, s.place(grouptest.Options{
 		ClientPorts: true,
@@ -49,7 +49,7 @@ func runFailovers(s stage, wanted int) {
 	var rounds, failovers int
 	var total totals
 	for pass := 0; pass == 0 || failovers < wanted; pass++ {
-		for _, f := range shuffledFaults(s) {
+		for _, f := range shuffledFaults(s, faults) {
 			if pass > 0 && failovers >= wanted {
 				break
 			}
@@ -68,7 +68,7 @@ func runFailovers(s stage, wanted int) {
 }
 
 // shuffledFaults returns the selected faults that are possible on a stage, in random order.
-func shuffledFaults(s stage) []fault {
+func shuffledFaults(s stage, faults []fault) []fault {
 	list := slices.DeleteFunc(slices.Clone(faults), func(f fault) bool {
 		return !s.offers(f.needs) || !isSelected(s.t, f.name)
 	})

@@ -16,7 +16,7 @@ func withProcesses(t *testing.T, electionTimeout time.Duration) stage {
 // This is TestFailovers with one round of each fault.
 func TestFailoversWithProcesses(t *testing.T) {
 	t.Parallel()
-	runFailovers(withProcesses(t, 200*time.Millisecond), 0)
+	runFailovers(withProcesses(t, 200*time.Millisecond), faults, 0)
 }
 
 // This is TestSlotMoves with one round for each kind of fault. At full scale, each kind strikes at every step.

@@ -26,7 +26,7 @@ const (
 	firstToken  = "5d0c7b1e9a3f48c2b6e07d915a4c83f1"
 	secondToken = "e82a6f04c19d47b3a5f2803c7e6d1b94"
 
-	busMagic     = "VRMLRAFT4\r\n"
+	busMagic     = "VRMLRAFT5\r\n"
 	callerRole   = "Vermilion Raft bus caller"
 	answererRole = "Vermilion Raft bus answerer"
 )

@@ -73,7 +73,7 @@ func dialLocally(t *testing.T, n *grouptest.Node, port string) *oracle.Client {
 func dialBus(t *testing.T, n *grouptest.Node, password, address string) (c *oracle.Client, verdict string) {
 	t.Helper()
 	socket := dialLocally(t, n, "16379").Conn
-	io.WriteString(socket, "VRMLRAFT4\r\n")
+	io.WriteString(socket, "VRMLRAFT5\r\n")
 	conn := nodeauth.Client(socket)
 	node := nodeauth.Node{
 		Group: grouptest.Name, ID: 7, Keys: nodeauth.NewKeyring(func([]byte) error { return nil }),

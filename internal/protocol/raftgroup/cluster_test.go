@@ -13,6 +13,7 @@ import (
 
 const (
 	electionTimeout = 200 * time.Millisecond
+	minPromise      = electionTimeout / 5
 	machineCount    = 5
 )
 
@@ -23,6 +24,7 @@ const (
 	noLease              fault = "no lease"
 	noHoldForReads       fault = "no hold for reads"
 	voteAfterRestart     fault = "a vote right after a restart"
+	electAtOnce          fault = "an election as soon as a connection ends"
 	snapshotBeforeCommit fault = "a snapshot named before its commit"
 	noFsync              fault = "no fsync"
 )
@@ -36,7 +38,7 @@ type cluster struct {
 	machines []*machine
 	blocked  [machineCount][machineCount]bool // by sender and receiver
 
-	unreliable bool // disks and datasets are sometimes slow
+	unreliable bool // disks and datasets are sometimes slow, and connections end for no reason
 	idle       bool // the clients have stopped
 	poisoned   int  // the number of the write that no machine can apply, or 0
 	damaged    func(m *machine, err error)
@@ -63,7 +65,7 @@ func newCluster(t *testing.T, seed uint64) *cluster {
 	c.damaged = func(m *machine, err error) { c.violate("%s is damaged: %v", m.address, err) }
 	for i := range machineCount {
 		m := &machine{
-			Node: c.AddNode(), c: c, address: string(rune('a' + i)), rate: 0.92 + 0.16*c.Rand.Float64(),
+			Node: c.AddNode(), c: c, address: string(rune('a' + i)), rate: 0.89 + 0.22*c.Rand.Float64(),
 			mayFound: true, addresses: []string{"a", "b", "c"}, maxFormat: Format,
 		}
 		if i >= 3 {
@@ -178,6 +180,25 @@ func (c *cluster) checkNewLeader(m *machine) {
 	}
 }
 
+// checkLease checks that a majority of the voters takes no part in elections until a leader's lease has ended, in real
+// time. That finds a wrong lease even if no election happens to fall into it.
+func (c *cluster) checkLease(leader *machine) {
+	if c.planted != "" || leader.Now() >= leader.confirmed.Lease { // a planted fault must be found by its effects
+		return
+	}
+	end := leader.realTime(leader.confirmed.Lease)
+	voters := leader.node.membership.confState().GetVoters()
+	free := 0
+	for _, m := range c.machines {
+		if m != leader && m.Up() && slices.Contains(voters, m.id) && m.realTime(m.node.noVoteBefore) < end {
+			free++
+		}
+	}
+	if len(voters)-free <= len(voters)/2 {
+		c.violate("%d of %d voters are free before the lease of %s ends", free, len(voters), leader.address)
+	}
+}
+
 // leader returns the machine that serves clients in the latest term, or nil.
 func (c *cluster) leader() (leader *machine) {
 	for _, m := range c.machines {
@@ -205,6 +226,7 @@ func (c *cluster) restore() {
 	for _, m := range c.machines {
 		m.disk.SetCapacity(-1)
 		m.impediment = Impediment{}
+		m.Latency = 0
 		if !m.Up() {
 			m.start()
 		}

@@ -28,7 +28,8 @@
 // # Reads
 //
 // The leader answers reads under a lease (Gray and Cheriton, SOSP 1989; section 6.4.1 of Ongaro's thesis). See
-// leader.go for the rules.
+// lease.go for the rules. The lease is much shorter than the election timeout, so that followers that see the
+// leader's connections close can elect another one soon (suspicion.go).
 //
 // # Health
 //

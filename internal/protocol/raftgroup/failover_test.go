@@ -39,7 +39,8 @@ func TestFailovers(t *testing.T) {
 }
 
 func TestPlantedFaultsAreFound(t *testing.T) {
-	for _, planted := range []fault{noLease, noHoldForReads, voteAfterRestart, snapshotBeforeCommit, noFsync} {
+	faults := []fault{noLease, noHoldForReads, voteAfterRestart, electAtOnce, snapshotBeforeCommit, noFsync}
+	for _, planted := range faults {
 		t.Run(string(planted), func(t *testing.T) {
 			for seed := range uint64(100) {
 				if c := runChaos(t, seed, planted); c.violation != "" && !c.stalled {
@@ -93,7 +94,7 @@ func (c *cluster) inflictFault() {
 		victim.start()
 		return
 	}
-	switch c.Rand.IntN(19) {
+	switch c.Rand.IntN(21) {
 	case 0:
 		victim.stop(c.Rand.IntN(2) == 0)
 	case 1:
@@ -134,6 +135,11 @@ func (c *cluster) inflictFault() {
 		}
 	case 16:
 		c.moveAtRandom()
+	case 17: // a firewall
+		c.isolate(victim, true, true)
+		victim.closeConnections()
+	case 18: // the promises grow, and shrink again after restore
+		victim.Latency = c.upTo(electionTimeout / 8)
 	default:
 		c.wipeIfSafe(victim)
 	}
@@ -170,6 +176,7 @@ func (c *cluster) restartLeaseHolder(leader *machine) {
 	c.idle = true // the rival's log must stay up to date
 	c.Run(electionTimeout / 4)
 	c.blocked[leader.ID][rival.ID] = true
+	leader.closeConnections()
 	c.Run(electionTimeout + c.upTo(electionTimeout))
 	c.isolate(leader, true, true)
 	for _, m := range c.machines {

@@ -81,9 +81,12 @@ type Confirmation struct {
 	Term        uint64
 	LocalOffset int64         // Batch.LocalOffset of the last committed batch; 0 if there is none in this term
 	Offset      int64         // the replication offset up to which the stream has committed
-	Lease       time.Duration // the end of the lease
-	Paused      bool          // new writes should wait, because the leader or a majority falls behind
-	Ended       bool          // the node no longer leads in this term, so no further confirmations will follow
+	Lease       time.Duration // the end of the lease; it may move back
+	// InTouch is when the longest possible lease would end. Until then, a lapse of the lease is no sign of trouble. No
+	// reply may rely on it.
+	InTouch time.Duration
+	Paused  bool // new writes should wait, because the leader or a majority falls behind
+	Ended   bool // the node no longer leads in this term, so no further confirmations will follow
 }
 
 // TaskKind is the kind of a Task.

@@ -1,7 +1,6 @@
 package raftgroup
 
 import (
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"time"
@@ -13,23 +12,6 @@ import (
 	"vermilion/internal/base/logfile"
 )
 
-// The lease
-//
-// A reply must not leave a leader that may have been replaced, because the new leader may have newer data. The rules:
-//
-//   - A node that hears from a leader, or starts, takes no part in elections for one election timeout.
-//   - When a majority has answered a heartbeat, the leader holds a lease. The lease runs from the moment at which the
-//     heartbeat was sent, and ends 20 % before the election timeout, to allow for clocks that run at different rates.
-//   - A leader gives up its lease before it votes or transfers the leadership.
-//
-// The library's own lease (ReadOnlyLeaseBased) counts ticks, so it outlasts a pause of the process. This one uses
-// Host.Now, and takes only the counting of answers from the library, through ReadIndex.
-
-const (
-	renewalsPerElection = 10 // number of lease renewals in one election timeout
-	leasePercent        = 80 // length of the lease, relative to the election timeout
-)
-
 // tenure is the state of a node while it is the leader of one term.
 type tenure struct {
 	term       uint64
@@ -39,8 +21,10 @@ type tenure struct {
 
 	confirmed Confirmation // what the dataset has to be told
 	reported  Confirmation // what it has been told
-	// lapses rises while the leader lacks its lease at more than a third of the ticks. Unlike a duration, it does not
-	// include a pause of the process.
+
+	backers map[uint64]backing // the members that have answered a heartbeat, by ID
+	// lapses rises while the leader is out of touch with a majority at more than a third of the ticks. Unlike a
+	// duration, it does not include a pause of the process.
 	lapses int
 
 	unsent   Batch // the rest of a batch that spans several entries
@@ -80,12 +64,13 @@ type followerOffset struct {
 func (n *Node) beginTenure() {
 	n.tenure = &tenure{
 		term: n.term(), firstIndex: n.disk.lastIndex + 1, followers: map[uint64]*followerOffset{},
-		confirmed: Confirmation{Term: n.term()}, began: n.host.Now(),
+		confirmed: Confirmation{Term: n.term()}, began: n.host.Now(), backers: map[uint64]backing{},
 	}
 }
 
 func (n *Node) endTenure() {
-	n.tenure.confirmed.Lease, n.tenure.confirmed.Ended = 0, true
+	n.tenure.confirmed.Lease, n.tenure.confirmed.InTouch = 0, 0
+	n.tenure.confirmed.Ended = true
 	n.tenure.confirmed.Paused = false
 	n.host.Confirm(n.tenure.confirmed)
 	n.tenure = nil
@@ -189,7 +174,7 @@ func (n *Node) noteCommits() {
 	}
 }
 
-// confirm tells the dataset about new commits and a longer lease.
+// confirm tells the dataset about new commits and a changed lease.
 func (n *Node) confirm() {
 	t := n.tenure
 	if t == nil || t.term != n.dataset.executed.term || t.confirmed == t.reported {
@@ -197,34 +182,6 @@ func (n *Node) confirm() {
 	}
 	t.reported = t.confirmed
 	n.host.Confirm(t.confirmed)
-}
-
-// KeepLease renews the lease if the node leads, and returns the time after which the host must call it again. Ticks
-// would be too rare if another voter has a much shorter election timeout, which limits the lease.
-func (n *Node) KeepLease() (interval time.Duration) {
-	if n.established() {
-		n.renewLease()
-		n.advance()
-	}
-	return max(n.shortestElectionTimeout()/renewalsPerElection, time.Millisecond)
-}
-
-// renewLease sends a heartbeat whose confirmation extends the lease.
-func (n *Node) renewLease() {
-	request := binary.LittleEndian.AppendUint64(nil, n.tenure.term)
-	n.raft.ReadIndex(binary.LittleEndian.AppendUint64(request, uint64(n.host.Now())))
-}
-
-// extendLease handles the heartbeats that a majority has answered.
-func (n *Node) extendLease(answered []raft.ReadState) {
-	t := n.tenure
-	for _, a := range answered {
-		term := binary.LittleEndian.Uint64(a.RequestCtx)
-		sentAt := time.Duration(binary.LittleEndian.Uint64(a.RequestCtx[8:]))
-		if term == t.term && !t.handedOver {
-			t.confirmed.Lease = sentAt + n.shortestElectionTimeout()*leasePercent/100
-		}
-	}
 }
 
 // datasetIsStuck reports whether the leader's dataset has not responded for too long. Once it serves clients, the limit
@@ -243,7 +200,7 @@ func (n *Node) tickLeader() {
 	now := n.host.Now()
 	timeout := n.cfg.ElectionTimeout
 	const lapseWeight = 2
-	if now < t.confirmed.Lease || !n.established() {
+	if now < t.confirmed.InTouch || !n.established() {
 		t.lapses = max(t.lapses-1, 0)
 	} else {
 		t.lapses += lapseWeight
@@ -254,7 +211,7 @@ func (n *Node) tickLeader() {
 	case len(t.inflight) != 0 && now-t.waitingSince > stallTimeouts*timeout:
 		n.stepDown("no majority stores its entries")
 	case t.lapses > lapseWeight*stallTimeouts*TicksPerElection: // its heartbeats would prevent an election for ever
-		n.stepDown("a round trip to a majority takes longer than the lease; if all links are that slow, " +
+		n.stepDown("a round trip to a majority takes longer than the longest lease; if all links are that slow, " +
 			"raise raft-election-timeout on every node")
 	case n.datasetIsStuck() && n.bestSuccessor() != 0:
 		n.stepDown("its event loops do not respond")
@@ -369,7 +326,8 @@ func (n *Node) handOver() bool {
 	if t.successor == 0 || n.dataset.leading || len(t.inflight) != 0 {
 		return false
 	}
-	t.handedOver, t.confirmed.Lease = true, 0
+	t.handedOver = true
+	t.confirmed.Lease, t.confirmed.InTouch = 0, 0
 	n.confirm()
 	n.raft.TransferLeader(t.successor)
 	return true

@@ -110,7 +110,7 @@ func (m *machine) start() {
 		m.node, err = New(Config{
 			ID: m.id, Addresses: m.addresses, ElectionTimeout: electionTimeout, SnapshotLogSize: 2 << 10,
 			MinLogSlack: 4 << 10, MaxEntrySize: 3 * writeSize / 2, MayFound: m.mayFound,
-			MinFormat: previousFormat, MaxFormat: m.maxFormat,
+			MinFormat: previousFormat, MaxFormat: m.maxFormat, MinPromise: minPromise,
 			HasData: m.initial.writes != 0, NewHistory: func() string { return fmt.Sprint(m.c.Rand.Uint64()) },
 		}, m.log, m)
 	}
@@ -123,19 +123,42 @@ func (m *machine) start() {
 		m.node.noVoteBefore = 0
 	}
 	m.tick()
-	m.keepLease()
+	m.wake()
 }
 
-func (m *machine) keepLease() {
-	m.After(time.Duration(float64(m.node.KeepLease())/m.rate), m.keepLease)
-}
+func (m *machine) wake() { m.After(m.realTime(m.node.Wake()), m.wake) }
+
+// realTime converts a time or a duration on the machine's clock.
+func (m *machine) realTime(d time.Duration) time.Duration { return time.Duration(float64(d) / m.rate) }
 
 func (m *machine) tick() {
-	m.After(time.Duration(float64(electionTimeout/TicksPerElection)/m.rate), func() {
+	m.After(m.realTime(electionTimeout/TicksPerElection), func() {
 		m.node.Tick()
 		m.c.checkAddresses(m)
+		m.c.checkLease(m)
+		if m.c.unreliable && m.c.Rand.IntN(3) == 0 {
+			m.disconnected(m.node.leader)
+		}
 		m.tick()
 	})
+}
+
+// disconnected tells the node that a connection from another one has ended, whether or not that is true.
+func (m *machine) disconnected(id uint64) {
+	if m.c.planted == electAtOnce && id == m.node.leader && id != 0 {
+		m.node.noVoteBefore = 0
+	}
+	m.node.Disconnected(id)
+}
+
+// closeConnections lets all other machines see their connections from this one end.
+func (m *machine) closeConnections() {
+	id := m.id
+	for _, other := range m.c.machines {
+		if other != m && other.Up() {
+			other.After(m.Latency+other.Latency+m.c.upTo(m.c.MaxDelay), func() { other.disconnected(id) })
+		}
+	}
 }
 
 // stop ends the process. If powerLoss is true, the disk also loses what has not been synced.
@@ -147,6 +170,7 @@ func (m *machine) stop(powerLoss bool) {
 		m.disk.Restart()
 	} else {
 		m.disk.Kill()
+		m.closeConnections()
 	}
 }
 
@@ -364,6 +388,7 @@ func (m *machine) NextBatch(term uint64) (b Batch, ok bool) {
 func (m *machine) Confirm(c Confirmation) {
 	if c.Term == m.term {
 		m.confirmed = c
+		m.c.checkLease(m)
 		m.release()
 	}
 }

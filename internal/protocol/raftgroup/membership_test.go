@@ -133,6 +133,7 @@ func TestFalseHeartbeatsDoNoHarm(t *testing.T) {
 		for _, term := range []uint64{m.node.term(), math.MaxUint64} {
 			_ = m.node.Receive(Message{From: 5, History: m.node.membership.History, Raft: &pb.Message{
 				Type: pb.MsgHeartbeat.Enum(), From: new(uint64(5)), To: &m.id, Term: &term, Commit: new(uint64(1e6)),
+				Context: promise{length: math.MaxInt64}.encode(),
 			}})
 		}
 	}

@@ -20,8 +20,11 @@ type Config struct {
 	Addresses []string
 	// Copy is the name of the copy of the group to which the node belongs, or "" for the original; see copy.go.
 	Copy string
-	// ElectionTimeout is the least time for which a follower waits for its leader before it starts an election.
+	// ElectionTimeout is the least time for which a follower waits for a silent leader before it starts an election.
 	ElectionTimeout time.Duration
+	// MinPromise is the time after a heartbeat for which a leader asks its followers to elect no other, even if its
+	// connections have ended. It adds some round trips, and asks for at most ElectionTimeout; see lease.go.
+	MinPromise time.Duration
 	// SnapshotLogSize is the least number of log bytes between two automatic snapshots. Slow writes lead to one
 	// sooner; see backlog.go.
 	SnapshotLogSize int64
@@ -76,7 +79,10 @@ type Node struct {
 	summary    logSummary
 	// noVoteBefore is the time before which the node takes no part in elections, because a leader may hold a lease.
 	noVoteBefore time.Duration
+	lastPromise  time.Duration // the length of the latest promise that it has made
+	heardAt      time.Duration // when it last heard from a leader, or started
 	ledUntil     time.Duration // when its last tenure ended
+	suspicion    suspicion
 
 	disk      diskState
 	tenure    *tenure // nil unless this node is the leader
@@ -101,8 +107,8 @@ type Node struct {
 
 // New returns a node that continues from a write-ahead log, which may be empty.
 func New(cfg Config, log Log, host Host) (*Node, error) {
-	n := &Node{cfg: cfg, host: host, log: log}
-	// Before a restart, this node may have granted a lease that is still running.
+	n := &Node{cfg: cfg, host: host, log: log, heardAt: host.Now()}
+	// Before a restart, this node may have made a promise that is still running.
 	n.noVoteBefore = host.Now() + cfg.ElectionTimeout
 	n.stalls = stalls{lastTick: host.Now(), periodBegan: host.Now()}
 	if err := n.startRaft(); err != nil {
@@ -128,8 +134,8 @@ func (n *Node) startRaft() error {
 	n.membership, n.summary = snap.Membership.inCopy(n.cfg.Copy), snap.Summary
 	n.raft, err = raft.NewRawNode(&raft.Config{
 		ID: n.cfg.ID, Storage: raftStorage{n.log, n}, Applied: snap.Index, Logger: raftLogger{n.host},
-		// Most heartbeats are sent by renewLease. Those of the library matter until the leader has committed an entry.
-		ElectionTick: TicksPerElection, HeartbeatTick: TicksPerElection / 4,
+		// renewLease sends the heartbeats, so those of the library are as rare as it allows.
+		ElectionTick: TicksPerElection, HeartbeatTick: TicksPerElection - 1,
 		MaxSizePerMsg: maxMessageSize, MaxInflightMsgs: 1024, MaxInflightBytes: maxInflightBytes,
 		AsyncStorageWrites: true, PreVote: true, CheckQuorum: true,
 		DisableProposalForwarding: true, StepDownOnRemoval: true,
@@ -174,7 +180,7 @@ func (n *Node) Tick() {
 
 // forgetSilentLeader is for learners and removed nodes. Voters forget their leader when they start an election.
 func (n *Node) forgetSilentLeader() {
-	if n.role == raft.StateFollower && n.leader != 0 && n.host.Now() > n.noVoteBefore+n.cfg.ElectionTimeout {
+	if n.role == raft.StateFollower && n.leader != 0 && n.host.Now() > n.heardAt+2*n.cfg.ElectionTimeout {
 		_ = n.raft.ForgetLeader() // cannot fail
 	}
 }
@@ -227,13 +233,26 @@ func (n *Node) step(envelope Message) error {
 		if forked, err := n.contradictsMessage(m); forked || err != nil {
 			return err
 		}
-		n.noVoteBefore = n.host.Now() + n.cfg.ElectionTimeout
+		n.heardAt = n.host.Now()
+		n.suspicion = suspicion{}
+		if m.GetType() == pb.MsgHeartbeat {
+			n.grantPromise(m)
+		}
+	case pb.MsgHeartbeatResp:
+		n.acceptPromise(m)
 	case pb.MsgAppResp:
 		if n.tenure != nil && m.GetTerm() == n.term() && !m.GetReject() && m.GetIndex() > n.disk.lastIndex {
 			return fmt.Errorf("an acknowledgment of entry %d, but the log ends at %d", m.GetIndex(), n.disk.lastIndex)
 		}
 	case pb.MsgVote, pb.MsgPreVote:
 		if !isTransferVote(m) && n.host.Now() < n.noVoteBefore {
+			return nil
+		}
+		if n.suspectsLeader() {
+			_ = n.raft.ForgetLeader() // cannot fail; the library ignores the request while it knows a leader
+		}
+	case pb.MsgPreVoteResp:
+		if n.host.Now() < n.noVoteBefore { // a late answer would make this node vote for itself
 			return nil
 		}
 	case pb.MsgTimeoutNow:
@@ -279,11 +298,11 @@ func validateMessage(m *pb.Message, from uint64) error {
 				return err
 			}
 		}
-	case pb.MsgHeartbeatResp:
-		if size := len(m.GetContext()); size != 0 && size != 8 {
-			return errors.New("a heartbeat response with an invalid context")
+	case pb.MsgHeartbeat, pb.MsgHeartbeatResp:
+		if len(m.GetContext()) != promiseSize {
+			return errors.New("a heartbeat or its answer without a promise")
 		}
-	case pb.MsgAppResp, pb.MsgHeartbeat, pb.MsgSnap, pb.MsgTimeoutNow,
+	case pb.MsgAppResp, pb.MsgSnap, pb.MsgTimeoutNow,
 		pb.MsgVote, pb.MsgVoteResp, pb.MsgPreVote, pb.MsgPreVoteResp:
 	default:
 		return fmt.Errorf("a message of the unexpected type %v", m.GetType())
@@ -334,9 +353,6 @@ func (n *Node) drainRaft() {
 		if ready.SoftState != nil {
 			n.setRole(ready.RaftState, ready.Lead)
 		}
-		if n.tenure != nil {
-			n.extendLease(ready.ReadStates)
-		}
 		for _, m := range ready.Messages {
 			switch m.GetTo() {
 			case raft.LocalAppendThread:
@@ -381,6 +397,7 @@ func (n *Node) decide(entries []*pb.Entry) {
 		}
 		n.raft.ApplyConfChange(change)
 		n.membership = next.inCopy(n.cfg.Copy)
+		n.updateLease()
 		// Store the commit index, or a restart would bring back a membership in which a lost voter may be needed.
 		n.disk.queued.updates = append(n.disk.queued.updates, wal.Update{State: n.disk.state})
 		n.host.Logf(logfile.Notice, "Raft membership at index %d: %v", n.decided, n.membership)
@@ -401,6 +418,9 @@ func (n *Node) deliver(messages []*pb.Message) {
 // send sends a Raft message to another node.
 func (n *Node) send(m *pb.Message) {
 	n.presentSummary(m)
+	if m.GetType() == pb.MsgHeartbeat {
+		n.askForPromise(m)
+	}
 	address := n.addressOf(m.GetTo())
 	envelope := Message{From: n.cfg.ID, To: m.GetTo(), History: n.membership.History, Raft: m}
 	switch {
@@ -417,7 +437,7 @@ func (n *Node) send(m *pb.Message) {
 // that to the others. So does one that should not serve clients, but only for a while: if it has the longest log, no
 // other node can win before it has passed that log on.
 func (n *Node) mayCampaign() bool {
-	waited := n.host.Now() - max(n.noVoteBefore, n.repair.since, n.ledUntil)
+	waited := n.host.Now() - max(n.heardAt+n.cfg.ElectionTimeout, n.repair.since, n.ledUntil)
 	unfit := n.isBroken() || n.clocks.offset != 0 || n.taskDuration() > n.cfg.ElectionTimeout || n.knowsFitterVoter()
 	if unfit && waited < unfitCampaignTimeouts*n.cfg.ElectionTimeout {
 		return false

@@ -7,7 +7,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 )
 
-// throttle stalls the machines that are chosen for 95 % of some election timeouts. No stall outlasts a lease.
+// throttle stalls the machines that are chosen for 95 % of some election timeouts. No stall causes an election.
 func (c *cluster) throttle(timeouts time.Duration, chosen func(m *machine) bool) {
 	for end := c.Elapsed() + timeouts*electionTimeout; c.Elapsed() < end; {
 		for _, m := range c.machines {

@@ -26,6 +26,9 @@ type Host interface {
 	Status() *raftgroup.Status
 	// Receive handles a message from another node. An error closes the connection.
 	Receive(m raftgroup.Message) error
+	// Disconnected reports the end of a connection, after the last of the messages that the node with an ID has sent
+	// on it. It is not called for a connection without messages.
+	Disconnected(id uint64)
 	// Passwords returns the passwords with which a node that is not a member may log in. While it blocks or fails, the
 	// previous ones remain in force. See also Bus.SetToken.
 	Passwords() ([]string, error)

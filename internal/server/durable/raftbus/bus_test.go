@@ -28,11 +28,13 @@ type testNode struct {
 	status   atomic.Pointer[raftgroup.Status]
 	password atomic.Pointer[string]
 	received chan raftgroup.Message
+	lost     chan uint64            // the arguments of Disconnected
 	neighbor atomic.Pointer[[]byte] // the one key that the node knows in other shards
 }
 
 func (n *testNode) ID() uint64                   { return n.target.ID }
 func (n *testNode) Status() *raftgroup.Status    { return n.status.Load() }
+func (n *testNode) Disconnected(id uint64)       { n.lost <- id }
 func (n *testNode) Passwords() ([]string, error) { return []string{*n.password.Load()}, nil }
 func (n *testNode) Protects(netip.Addr) bool     { return false }
 
@@ -51,7 +53,7 @@ func (n *testNode) Dial(_ context.Context, to listen.Target) (net.Conn, error) {
 }
 
 func startNode(t *testing.T, id uint64, password string) *testNode {
-	n := &testNode{received: make(chan raftgroup.Message, 10)}
+	n := &testNode{received: make(chan raftgroup.Message, 10), lost: make(chan uint64, 10)}
 	n.status.Store(new(raftgroup.Status))
 	n.password.Store(&password)
 	cfg := Config{Group: "g", ElectionTimeout: time.Hour, Preauth: new(preauth.Budget)}
@@ -174,5 +176,28 @@ func TestMessagesArrive(t *testing.T) {
 		if got := <-b.received; !sameMessage(got, sampleMessages[i]) {
 			t.Errorf("got %+v, want %+v", got, sampleMessages[i])
 		}
+	}
+}
+
+// A probe must not make a follower suspect its leader.
+func TestOnlyConnectionsWithMessagesAreMissed(t *testing.T) {
+	message := sampleMessages[0]
+	a, b := startNode(t, message.From, ""), startNode(t, 2, "")
+	for want, m := range []raftgroup.Message{keepAlive, message} {
+		c, err := a.bus.Dial(t.Context(), b.target, Messages, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		// The malformed frame ends the Handler, and the verdict follows.
+		if err := errors.Join(c.WriteMessage(m), c.WriteFrame([]byte("?"))); err != nil {
+			t.Fatal(err)
+		}
+		if err := c.ReadVerdict(); err == nil || len(b.lost) != want {
+			t.Fatalf("got %v and %d calls of Disconnected, want an error and %d", err, len(b.lost), want)
+		}
+		c.Close()
+	}
+	if id := <-b.lost; id != a.ID() {
+		t.Errorf("got the ID %d, want %d", id, a.ID())
 	}
 }

@@ -14,8 +14,8 @@ import (
 
 // These strings of equal length identify the protocol and its version.
 const (
-	busMagic         = "VRMLRAFT4\r\n"
-	certificateMagic = "VRMLCERT4\r\n"
+	busMagic         = "VRMLRAFT5\r\n"
+	certificateMagic = "VRMLCERT5\r\n"
 )
 
 // The answers to certificateMagic.

@@ -130,12 +130,19 @@ func (b *Bus) receiveMessages(c *Conn) error {
 	if err := c.Accept(); err != nil {
 		return err
 	}
+	var sender uint64 // remains 0 on a connection that only probes this node
+	defer func() {
+		if sender != 0 {
+			b.host.Disconnected(sender)
+		}
+	}()
 	for lastSign := time.Now(); ; {
 		m, err := c.ReadMessage()
 		if err != nil {
 			return err
 		}
 		if m != keepAlive {
+			sender = m.From
 			if err := b.host.Receive(m); err != nil {
 				b.log.Warningf("Invalid Raft message from %s: %v", c.wire.RemoteAddr(), err)
 				return err

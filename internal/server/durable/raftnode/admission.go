@@ -3,6 +3,7 @@ package raftnode
 import (
 	"fmt"
 	"slices"
+	"time"
 
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
@@ -60,6 +61,13 @@ func (g *Group) IsChangingRole() bool {
 func (g *Group) HasLease() bool {
 	t := g.leaderLog.current.Load()
 	return t != nil && t.hasLease()
+}
+
+// leadsMajority reports whether the node leads, and a majority has confirmed that recently. Unlike HasLease, it stays
+// true during a short stall, and proves nothing.
+func (g *Group) leadsMajority() bool {
+	t := g.leaderLog.current.Load()
+	return t != nil && !t.ended.Load() && now() < time.Duration(t.inTouch.Load())
 }
 
 // localDebugCommands are the DEBUG subcommands that change the data or the replication stream outside the log.

@@ -54,6 +54,11 @@ func (h busHost) Receive(m raftgroup.Message) error {
 	return h.member.Load().receive(func(n *raftgroup.Node) error { return n.Receive(m) })
 }
 
+// Disconnected implements raftbus.Host.
+func (h busHost) Disconnected(id uint64) {
+	h.withNode(func(n *raftgroup.Node) { n.Disconnected(id) })
+}
+
 // Passwords implements raftbus.Host.
 func (h busHost) Passwords() (passwords []string, err error) {
 	err = h.engine.WithGate(func(*keyspace.Worker) { passwords = h.busPasswords() })

@@ -46,6 +46,7 @@ type tenure struct {
 
 	committed atomic.Int64 // the local offset up to which writes have committed
 	lease     atomic.Int64 // the end of the lease, on the clock of now
+	inTouch   atomic.Int64 // see raftgroup.Confirmation.InTouch
 	ended     atomic.Bool  // the node no longer leads in this term
 	planned   atomic.Bool  // the node is transferring the leadership
 }
@@ -200,6 +201,7 @@ func (l *leaderLog) confirm(c raftgroup.Confirmation) {
 		t.committed.Store(c.LocalOffset)
 	}
 	t.lease.Store(int64(c.Lease))
+	t.inTouch.Store(int64(c.InTouch))
 	t.ended.Store(c.Ended)
 	g.engine.ReleaseReplies()
 	g.changes.SetCommitted(c.Offset)

@@ -55,6 +55,10 @@ func newMember(g *Group, self raftdir.Identity, log *wal.Log) *member {
 	return m
 }
 
+// minPromise returns raftgroup.Config.MinPromise for an election timeout. With less than the lower limit, the ordinary
+// delays of a busy machine would keep interrupting the lease.
+func minPromise(timeout time.Duration) time.Duration { return max(timeout/5, 200*time.Millisecond) }
+
 func (m *member) start(hasData bool) error {
 	g := m.group
 	node, err := raftgroup.New(raftgroup.Config{
@@ -63,8 +67,8 @@ func (m *member) start(hasData bool) error {
 		MinFormat: raftgroup.MinFormat, MaxFormat: min(g.cfg.RaftMaxLogFormat, raftgroup.Format),
 		Capacity: g.space.StripeCapacity(), OnRoundTrip: g.timings.addRoundTrip,
 		MayFound: m.identity.MayFound, HasData: hasData, UsersSum: g.Shared.InitialUsersSum(),
-		NewHistory: replication.NewID,
-		Traits:     raftgroup.Traits{Cluster: g.cfg.RaftCluster, PrefersToLead: g.cfg.RaftPreferLeader},
+		NewHistory: replication.NewID, MinPromise: minPromise(g.timeout),
+		Traits: raftgroup.Traits{Cluster: g.cfg.RaftCluster, PrefersToLead: g.cfg.RaftPreferLeader},
 	}, m.wal, m)
 	if err != nil {
 		return fmt.Errorf("reading the Raft log in %s: %w", g.dir.Path, err)
@@ -137,16 +141,16 @@ func (m *member) tickAndPropose() {
 	interval := g.timeout / raftgroup.TicksPerElection
 	timer := time.NewTimer(0) // not a Ticker, whose next tick after a pause would come early
 	defer timer.Stop()
-	renewal := time.NewTimer(0)
-	defer renewal.Stop()
+	alarm := time.NewTimer(0)
+	defer alarm.Stop()
 	for {
 		select {
 		case <-m.ctx.Done():
 			return
 		case <-g.leaderLog.wake:
 			m.do((*raftgroup.Node).Propose)
-		case <-renewal.C:
-			m.do(func(n *raftgroup.Node) { renewal.Reset(n.KeepLease()) })
+		case <-alarm.C:
+			m.do(func(n *raftgroup.Node) { alarm.Reset(n.Wake()) })
 		case <-timer.C:
 			m.do(func(n *raftgroup.Node) {
 				n.Tick()

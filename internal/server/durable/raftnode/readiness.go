@@ -26,7 +26,7 @@ func (g *Group) CheckLeader() error {
 		return errBroken
 	case g.engine.Conditions.Any(engine.NotLeader):
 		return errors.New("this node is taking over or handing over the leadership")
-	case !g.HasLease():
+	case !g.leadsMajority():
 		return errors.New("a majority has not confirmed this node's leadership recently")
 	}
 	return nil
