@@ -2,7 +2,6 @@ package main
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"math"
 	"net"
@@ -62,11 +61,7 @@ func measureDurable(b *bench) ([]*table, error) {
 		return nil, err
 	}
 	single, err := compareWithSingle(b, leader)
-	if err != nil {
-		return nil, err
-	}
-	failover, err := measureFailover(b, group)
-	return []*table{writes, single, failover}, err
+	return []*table{writes, single}, err
 }
 
 // compareWrites compares a group with the closest equivalent that the other servers have, and with etcd if that is in
@@ -244,46 +239,4 @@ func compareWithSingle(b *bench, leader *grouptest.Node) (*table, error) {
 		cpu, readErr := reads.drive(p.pid, p.addr)
 		return []float64{result.latency, cpu}, cmp.Or(writeErr, readErr)
 	})
-}
-
-// measureFailover measures how long a group accepts no writes when its leader changes.
-func measureFailover(b *bench, group *grouptest.Group) (*table, error) {
-	t := &table{caption: fmt.Sprintf("Time without writes in ms, with `raft-election-timeout %d`.",
-		durableElectionTimeout.Milliseconds()), columns: []string{"Group"}}
-	names := []string{"During `RAFT TRANSFER`", "After `kill -9` of the leader"}
-	return t, compare(t, b.rounds, []*grouptest.Group{group}, names, func(g *grouptest.Group) ([]float64, error) {
-		leader, err := g.Launch()
-		if err != nil {
-			return nil, err
-		}
-		client, err := leader.Dial()
-		if err != nil {
-			return nil, err
-		}
-		defer client.Close()
-		time.Sleep(durableElectionTimeout) // until the leader knows that its followers are ready
-		leader, transfer, err := nextLeader(g, leader, func() error { return client.Send("RAFT", "TRANSFER") })
-		if err != nil {
-			return nil, err
-		}
-		_, failover, err := nextLeader(g, leader, leader.Abort)
-		return []float64{transfer, failover}, err
-	})
-}
-
-// nextLeader calls depose, and returns the next node that acknowledges a write, and the time until then in ms.
-func nextLeader(g *grouptest.Group, old *grouptest.Node, depose func() error) (*grouptest.Node, float64, error) {
-	start := time.Now()
-	if err := depose(); err != nil {
-		return nil, 0, err
-	}
-	for time.Since(start) < time.Minute {
-		for _, n := range g.Others(old) {
-			if reply, err := n.Do("SET", "probe", "1"); err == nil && !reply.IsError() {
-				return n, ms(time.Since(start)), nil
-			}
-		}
-		time.Sleep(time.Millisecond)
-	}
-	return nil, 0, errors.New("no other node has become the leader")
 }

@@ -38,6 +38,7 @@ var pageSections = []section{
 	{"pauses", measurePauses},
 	{"vectors", measureVectors},
 	{"durable", measureDurable},
+	{"failover", measureFailover},
 	{"loss", measureLoss},
 	{"restart", measureRestart},
 	{"backup", measureBackup},
