@@ -83,6 +83,6 @@ type lingeringConn struct{ *net.TCPConn }
 
 // CloseWrite is like that of a TCP connection, but also ends the input soon.
 func (c lingeringConn) CloseWrite() error {
-	c.SetReadDeadline(time.Now().Add(time.Second))
+	_ = c.SetReadDeadline(time.Now().Add(time.Second)) // fails only if the connection is closed
 	return c.TCPConn.CloseWrite()
 }
