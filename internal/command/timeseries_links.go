@@ -250,6 +250,7 @@ func tsCreateRule(c *Ctx) {
 	dst.Unlink()
 	src.AddRule(dstKey.Name, settings)
 	dst.SetSource(srcKey.Name)
+	c.DB.Reindex(dstKey)
 	c.Changed(0, config.NotifyModule, "ts.createrule:src", 1)
 	c.Changed(1, config.NotifyModule, "ts.createrule:dest", 1)
 	c.OK()

@@ -374,6 +374,7 @@ func (c *Ctx) addCompaction(k keyspace.Key, s timeseries.Series, labels timeseri
 	settings := timeseries.RuleSettings{Aggregator: aggregator, Bucket: rule.Bucket, Alignment: rule.Alignment}
 	s.AddRule(dstKey.Name, settings)
 	dst.SetSource(k.Name)
+	c.DB.Reindex(dstKey)
 	c.ChangedKey(c.DB, dstKey, config.NotifyModule, "ts.create", 1)
 	c.Rewrite([]byte("TS.CREATERULE"), k.Name, dstKey.Name, []byte("AGGREGATION"), name, bucket,
 		strconv.AppendInt(nil, rule.Alignment, 10))

@@ -96,7 +96,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 		s.group = raftnode.New(e, raftnode.Subsystems{
 			Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
 			Replicas: s.masterRole, SetLeaderLink: s.replicaRole.SetLeaderLink, Clients: s.admin,
-			Indexes: s.search.Indexes,
+			Indexes: s.search.Indexes, CloseCursors: s.search.CloseCursors,
 		})
 		s.shard = raftcluster.New(e, raftcluster.Subsystems{
 			Group: s.group, Mover: s.slotMigration, Broker: s.broker, Scripts: s.scripts, Indexes: s.search.Indexes,

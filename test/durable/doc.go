@@ -21,12 +21,15 @@
 // These tests divide their rounds among worlds with consecutive seeds. TestFailoversWithProcesses and
 // TestSlotMovesWithProcesses use the same lists of faults, and play one round of each that needs no simulation.
 //
+// TestDepositions makes leaders lose generated writes, and has RAFT VERIFY check what they have made of that.
+//
 // The other tests each tell the story of one incident, such as a lost quorum, a damaged log or a wrong configuration,
 // in a simulated world. They begin with a function of story_test.go; incidents_test.go has short examples. Those that
 // need real processes are in processes_linux_test.go, tls_test.go and pod_linux_test.go.
 //
 //	go test -C test ./durable -run 'TestFailovers$' -failovers 500 -timeout 1h    the size of the full run
 //	go test -C test ./durable -run 'TestSlotMoves$' -moves 1000 -timeout 1h       the size of the full run
+//	go test -C test ./durable -run TestDepositions -depositions 1000 -timeout 1h  the size of the full run
 //	go test -C test ./durable -run TestFailovers -faults 'pause|wipe'             only some faults
 //
 // A seed determines the order of the faults, but not the schedule of the goroutines. To repeat a world, set

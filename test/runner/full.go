@@ -29,7 +29,7 @@ var parts = []part{
 	{"units", "unit tests with full-size campaigns", fullUnits},
 	{"suites", "black-box suites with full-size campaigns, against the release build", fullSuites},
 	{"race", "the concurrent packages and the black-box suites under the race detector", race},
-	{"failovers", "1,000 simulated failovers of a Raft group under load, checked for linearizability", failovers},
+	{"failovers", "1,000 simulated failovers of a Raft group, and 1,000 leaders that lose writes", failovers},
 	{"moves", "1,000 simulated slot migrations with faults in a durable cluster, checked for linearizability", moves},
 	{"group", "the black-box suites of commands, against the leader of a Raft group", commandsInGroup},
 	{"compressed", "the black-box suites of commands, with every eligible value compressed", commandsCompressed},
@@ -180,7 +180,8 @@ func race(p *project, c campaigns) []phase {
 }
 
 func failovers(_ *project, c campaigns) []phase {
-	return durableRounds(c, "TestFailovers(AfterResets)?", "failovers", 500)
+	return append(durableRounds(c, "TestFailovers(AfterResets)?", "failovers", 500),
+		durableRounds(c, "TestDepositions", "depositions", 1000)...)
 }
 
 func moves(_ *project, c campaigns) []phase { return durableRounds(c, "TestSlotMoves", "moves", 1000) }

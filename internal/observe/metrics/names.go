@@ -101,7 +101,9 @@ raft_dataset_defects raft_dataset_defects_total
 raft_dataset_repairs raft_dataset_repairs_total
 raft_dropped_messages raft_dropped_messages_total
 raft_failed_logins raft_failed_logins_total
+raft_failed_rewinds raft_failed_rewinds_total
 raft_leader_changes raft_leader_changes_total
+raft_rewinds raft_rewinds_total
 raft_verify_mismatches raft_verify_mismatches_total
 `
 

@@ -55,7 +55,7 @@ type cluster struct {
 	stalled      bool           // it is one of liveness, not of safety
 
 	failovers, replies, loads, tornWrites, wipes, changes int
-	defects, forcedRepairs, staleNames, moves             int
+	defects, forcedRepairs, staleNames, moves, rewinds    int
 }
 
 // newCluster returns five stopped machines, whose configuration names the first three.

@@ -7,17 +7,15 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
-
-	"vermilion/internal/base/logfile"
 )
 
 // dataset tracks how the host's data relates to the log.
 //
 //	            TaskLoad              TaskLead             TaskFollow
 //	not loaded ─────────> following ──────────> leading ─────────────> ahead of the log
-//	    ^                     ^                                          │   │
-//	    │                     └────── all that it executed commits ──────┘   │
-//	    └──────────────────────────── a later term begins without all of it ─┘
+//	    ^                   ^   ^                                        │   │
+//	    │        RewindDone │   └──── all that it executed commits ──────┘   │
+//	    └─ it fails ──── doubtful <── a later term begins without all of it ─┘
 type dataset struct {
 	task      Task // the running task, or the zero value
 	taskBegan time.Duration
@@ -42,10 +40,14 @@ type dataset struct {
 		term   uint64
 		offset int64
 	}
+	rewind rewindState
 }
 
 // isAhead reports whether the dataset may have changes that have not committed.
-func (d *dataset) isAhead() bool {
+func (d *dataset) isAhead() bool { return d.hasTail() || d.rewind.doubtful }
+
+// hasTail reports whether the dataset may have executed commands beyond its position in the log.
+func (d *dataset) hasTail() bool {
 	return d.leading || (d.executed.term != 0 && d.executed.offset != d.at.Offset)
 }
 
@@ -84,6 +86,7 @@ func (n *Node) nextTask() Task {
 	if task, halted := n.repairTask(); halted {
 		return task
 	}
+	n.checkRewind()
 	if t == nil && d.loaded && !d.midBatch && n.snapshotIsDue() { // a busy follower always has more to apply
 		return n.beginSnapshot()
 	}
@@ -94,6 +97,8 @@ func (n *Node) nextTask() Task {
 		return Task{}
 	case !d.loaded:
 		return n.beginLoad()
+	case d.rewind.due:
+		return n.beginRewind()
 	case len(data) != 0:
 		return Task{Kind: TaskApply, Data: data, Offset: d.at.Offset, SkipFailures: n.skipsFailures()}
 	}
@@ -127,7 +132,8 @@ func (n *Node) beginLoad() Task {
 var ErrSnapshotDamaged = errors.New("the snapshot file is missing or damaged")
 
 // TaskDone reports the end of the task of the last call of Host.Run, and its result; see TaskKind. Only TaskSnapshot,
-// TaskLoad and TaskApply may fail. A failure of the last two breaks the dataset, and its text is shown to operators.
+// TaskRewind, TaskLoad and TaskApply may fail. A failure of the last two breaks the dataset unless that is doubtful,
+// and its text is shown to operators.
 func (n *Node) TaskDone(offset int64, err error) {
 	d := &n.dataset
 	task := d.task
@@ -139,8 +145,10 @@ func (n *Node) TaskDone(offset int64, err error) {
 		if err != nil && task.File.Name == n.snapshots.stored.File.Name { // otherwise it has been replaced meanwhile
 			n.loadFailed(err)
 		}
-	case TaskApply:
-		if err != nil {
+	case TaskApply, TaskRewind:
+		if err != nil && d.rewind.doubtful {
+			n.abandonRewind(err)
+		} else if err != nil {
 			n.applyFailed(offset, err)
 		}
 	case TaskFollow:
@@ -167,13 +175,13 @@ func (n *Node) readLog() (data [][]byte) {
 	if n.skipsFailures() { // bytes that cannot be parsed then cost only the rest of their batch
 		limit = 0
 	}
-	for d.loaded && d.at.Index < end && (len(data) == 0 || size < limit) {
+	for d.loaded && !d.rewind.due && d.at.Index < end && (len(data) == 0 || size < limit) {
 		entries, err := n.log.Entries(d.at.Index+1, end+1, uint64(limit))
 		if errors.Is(err, raft.ErrCompacted) { // the leader has sent a snapshot
 			d.loaded = false
 			return nil
 		}
-		for i := 0; err == nil && d.loaded && i < len(entries); i++ {
+		for i := 0; err == nil && !d.rewind.due && i < len(entries); i++ {
 			data, err = n.readEntry(entries[i], data)
 			size += int64(len(entries[i].GetData()))
 		}
@@ -196,11 +204,8 @@ func (n *Node) readEntry(e *pb.Entry, data [][]byte) ([][]byte, error) {
 	d := &n.dataset
 	if e.GetTerm() != d.at.Term {
 		d.resetBatch() // the previous leader did not finish this batch, so it was never confirmed
-		if d.isAhead() && e.GetTerm() > d.executed.term {
-			n.host.Logf(logfile.Notice, "The Raft group has not committed the last %d bytes that this node executed "+
-				"as its leader. No client has seen their effects. Reloading the dataset.",
-				d.executed.offset-d.at.Offset)
-			d.loaded = false
+		if d.hasTail() && e.GetTerm() > d.executed.term {
+			d.rewind.due = true
 			return nil, nil
 		}
 		if e.GetTerm() > d.executed.term {

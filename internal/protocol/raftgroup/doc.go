@@ -15,7 +15,8 @@
 //	                                                  └─> TaskApply on the followers
 //
 // The leader's dataset is therefore ahead of the commit index. When the leader is deposed, either the next leader
-// commits all that the dataset has executed, or the dataset is rebuilt from the snapshot and the log (dataset.go).
+// commits all that the dataset has executed, or the host undoes the rest (rewind.go), or the dataset is rebuilt from
+// the snapshot and the log (dataset.go).
 //
 // Raft never waits for the dataset. The dataset reads the log at its own pace, one Task at a time, so a slow command or
 // a long load causes no election.

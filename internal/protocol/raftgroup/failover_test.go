@@ -27,13 +27,14 @@ func TestFailovers(t *testing.T) {
 		total.forcedRepairs += c.forcedRepairs
 		total.staleNames += c.staleNames
 		total.moves += c.moves
+		total.rewinds += c.rewinds
 	}
 	t.Logf("%d failovers, %d replies, %d snapshots loaded, %d torn writes, %d wiped disks, %d membership changes",
 		total.failovers, total.replies, total.loads, total.tornWrites, total.wipes, total.changes)
-	t.Logf("%d broken datasets, %d forced repairs, %d spells of stale DNS, %d moves",
-		total.defects, total.forcedRepairs, total.staleNames, total.moves)
+	t.Logf("%d broken datasets, %d forced repairs, %d spells of stale DNS, %d moves, %d rewinds",
+		total.defects, total.forcedRepairs, total.staleNames, total.moves, total.rewinds)
 	rarest := min(total.tornWrites, total.wipes, total.changes, total.forcedRepairs, total.staleNames, total.moves)
-	if campaign.Representative(t) && rarest == 0 {
+	if campaign.Representative(t) && min(rarest, total.rewinds) == 0 {
 		t.Error("a kind of fault has never occurred")
 	}
 }

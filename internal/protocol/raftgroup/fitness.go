@@ -24,7 +24,7 @@ type Impediment struct {
 // impediment returns this node's Impediment.
 func (n *Node) impediment() Impediment {
 	switch limit := lagTimeouts * n.cfg.ElectionTimeout; {
-	case !n.dataset.loaded || n.dataset.replaying:
+	case !n.dataset.loaded || n.dataset.replaying || n.dataset.rewind.doubtful:
 		return Impediment{Unfit, "is loading its data"}
 	case n.taskDuration() > limit:
 		return Impediment{Unfit, "is running a slow command"}

@@ -113,6 +113,9 @@ const (
 	TaskProbe
 	// TaskPreserve keeps the node's files as evidence, because the dataset is broken.
 	TaskPreserve
+	// TaskRewind begins to undo the writes after a replication offset, which the group has lost. If it succeeds, the
+	// host later calls Node.RewindDone. Until then, TaskApply may leave the keys of those writes in any state.
+	TaskRewind
 )
 
 // Task is a piece of work for the dataset.
@@ -122,7 +125,7 @@ type Task struct {
 	File    SnapshotFile // TaskLoad: the snapshot
 	History string       // TaskLoad: the replication ID of the group
 	Data    [][]byte     // TaskApply: consecutive pieces of the data of whole batches; must not be modified
-	Offset  int64        // TaskLoad, TaskApply: the replication offset of the dataset after the task
+	Offset  int64        // TaskLoad, TaskApply, TaskRewind: the replication offset of the dataset after the task
 	Term    uint64       // TaskLead: the term for Host.NextBatch and Confirmation
 	Clock   int64        // TaskLead: the latest Batch.Clock in the log
 	Planned bool         // TaskFollow: the node still leads, so the dataset should first wait for its confirmations

@@ -70,6 +70,11 @@ type process struct {
 
 	failsNext bool // it fails to apply the next write
 
+	doubtful    bool          // it is rewinding, so its data is not what it seems
+	rewinds     int           // the number of its TaskRewinds
+	rewindTime  time.Duration // a rewind takes this much longer than usual
+	rewindError error         // the outcome of its rewinds
+
 	work          time.Duration
 	snapshotTime  time.Duration // writing a snapshot takes this much longer than usual
 	snapshotsFail bool
@@ -326,13 +331,18 @@ func (m *machine) Run(t Task) {
 }
 
 func (m *machine) perform(t Task) (offset int64, err error) {
+	if m.doubtful && (t.Kind == TaskLead || t.Kind == TaskSnapshot) {
+		m.c.violate("%s leads or takes a snapshot with doubtful data", m.address)
+	}
 	switch t.Kind {
+	case TaskRewind:
+		return 0, m.beginRewind(t.Offset)
 	case TaskLoad:
 		content, found := m.snapshots[t.File.Name]
 		if !found {
 			return 0, ErrSnapshotDamaged
 		}
-		m.data = content
+		m.data, m.doubtful = content, false
 		m.c.loads++
 		m.c.checkCommitted(m, m.data, t.Offset)
 	case TaskApply:
@@ -358,6 +368,27 @@ func (m *machine) perform(t Task) (offset int64, err error) {
 		m.beginSnapshot()
 	}
 	return m.data.offset(), nil
+}
+
+// beginRewind takes the data from the cluster's history, but treats it as doubtful for a while.
+func (m *machine) beginRewind(offset int64) error {
+	writes := int(offset / writeSize)
+	hash, known := m.c.history[writes]
+	m.doubtful = true
+	if !known || m.hasForked || (m.c.unreliable && m.c.Rand.IntN(4) == 0) {
+		return errors.New("planted")
+	}
+	m.data.writes, m.data.hash = writes, hash
+	m.rewinds++
+	number, outcome := m.rewinds, m.rewindError
+	m.After(m.rewindTime+m.c.upTo(electionTimeout), func() {
+		if m.doubtful && m.rewinds == number {
+			m.doubtful = outcome != nil
+			m.c.rewinds++
+			m.node.RewindDone(outcome)
+		}
+	})
+	return nil
 }
 
 func (m *machine) beginSnapshot() {
@@ -399,6 +430,9 @@ func (m *machine) DatasetSize() int64 { return int64(m.data.writes) * m.c.growth
 
 func (m *machine) Changed(s State) {
 	m.state = s
+	if s.Readable && m.doubtful {
+		m.c.violate("%s serves doubtful data", m.address)
+	}
 	if s.Readable {
 		m.c.checkServable(m, m.data)
 		m.c.checkCommitted(m, m.data, m.data.offset())

@@ -91,6 +91,7 @@ type Node struct {
 	backlog   backlogState
 	repair    repairState
 	repairs   repairHistory
+	rewinds   rewindCounts
 	peers     peers
 	catchUp   catchUp
 	clocks    clocks

@@ -103,6 +103,10 @@ type Status struct {
 	Members       []MemberStatus // one for each member, and one with the ID 0 for each address without a member
 	Problem       string         // what keeps the group from working as it should, or ""
 
+	// Rewinds and FailedRewinds count how often the group has lost writes of this node since it started. After a failed
+	// rewind, the dataset is reloaded.
+	Rewinds, FailedRewinds int64
+
 	Lag        time.Duration // for how long this follower has known of a committed entry that it has not applied
 	WrongClock bool          // a majority of the voters agrees on another time than this node's
 
@@ -145,6 +149,7 @@ func (n *Node) Status() Status {
 	s.Moving = n.hasDisplacedVoter() || !n.answers(n.cfg.ID)
 	s.SnapshotIsUrgent = n.backlog.urgent || n.snapshots.isAwaited()
 	s.MembershipIndex = n.decided
+	s.Rewinds, s.FailedRewinds = n.rewinds.done, n.rewinds.failed
 	s.CurrentAt = n.catchUp.currentAt
 	for _, member := range n.membership.Members {
 		s.Members = append(s.Members, n.memberStatus(member))

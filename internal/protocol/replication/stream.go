@@ -157,6 +157,22 @@ func (s *Stream) Restart(history History, offset int64) {
 	s.mu.Unlock()
 }
 
+// Truncate removes the end of a stream that has a backlog, after the given offset. No reader may have read those bytes.
+// It panics if a Reader is open.
+func (s *Stream) Truncate(offset int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.readers) != 0 {
+		panic("BUG: replication: stream truncated while it has readers")
+	}
+	s.offset = offset
+	if offset <= s.first {
+		s.first, s.base = offset, offset
+	}
+	kept := int((offset - s.base + blockSize - 1) / blockSize)
+	s.setBlocks(slices.Delete(s.blocks, kept, len(s.blocks)))
+}
+
 // Skip advances the offset by one for each of the given number of commands, and returns the new offset. It has an
 // effect only while there is no backlog, which is when Append has none.
 //

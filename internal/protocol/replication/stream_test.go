@@ -15,6 +15,7 @@ func TestStream(t *testing.T) {
 		s := NewStream(backlogSize)
 		s.CreateBacklog()
 		var all []byte
+		var trimmed int64 // the start of the backlog after the last truncation
 		readers := map[*Reader]int{} // expected offsets
 		t.Repeat(map[string]func(*rapid.T){
 			"append": func(t *rapid.T) {
@@ -23,6 +24,15 @@ func TestStream(t *testing.T) {
 				if got := s.Append(p); got != int64(len(all)) {
 					t.Fatalf("the offset is %d, want %d", got, len(all))
 				}
+			},
+			"truncate": func(t *rapid.T) {
+				for r := range readers {
+					r.Close()
+				}
+				clear(readers)
+				all = all[:rapid.IntRange(0, len(all)).Draw(t, "offset")]
+				trimmed = min(s.State().First, int64(len(all)))
+				s.Truncate(int64(len(all)))
 			},
 			"follow": func(t *rapid.T) {
 				at := rapid.IntRange(0, len(all)+1).Draw(t, "offset")
@@ -59,7 +69,7 @@ func TestStream(t *testing.T) {
 						t.Fatalf("reader at %d: Offset = %d, Unread = %d", at, r.Offset(), r.Unread())
 					}
 				}
-				if st.First > max(0, need) || st.Memory > int64(len(all))-st.First+2*blockSize {
+				if st.First > max(trimmed, need) || st.Memory > int64(len(all))-st.First+2*blockSize {
 					t.Fatalf("backlog starts at %d and uses %d bytes, but must start at %d", st.First, st.Memory, need)
 				}
 			},

@@ -7,6 +7,7 @@
 //	raftnode                                             leading, applying the log, snapshots, the RAFT command
 //	     ├── groupstate                                  the users, settings and scripts that the nodes share
 //	     ├── raftverify                                  the comparison of the nodes' data
+//	     ├── raftrewind                                  undoing the lost writes of a deposed leader
 //	     ├── discovery, leaderproxy <── clients          finding the leader, or being relayed to it
 //	     ├── raftdir ─────────────> the disk             the node's identity, log and snapshots
 //	     └── raftbus ─────────────> the other nodes      the connections between nodes

@@ -152,6 +152,9 @@ type Link interface {
 	Applied()
 	// Acknowledge answers REPLCONF GETACK.
 	Acknowledge()
+	// Skips reports whether a command is only passed on to this server's stream, without being run. row is nil if the
+	// command is unknown.
+	Skips(row *cmdtable.Row, args [][]byte) bool
 	// Refuse returns the error for a valid command that this server cannot apply, or "".
 	Refuse(row *cmdtable.Row) string
 	// Failed is called when a command has failed, which means that the data has diverged.
@@ -188,6 +191,9 @@ func (a *Applier) begin() {
 // intercept handles the commands of a stream that do not go through dispatch, and reports whether c is one of them.
 func (a *Applier) intercept(c *command.Ctx, row *cmdtable.Row) bool {
 	a.wrote = a.wrote || mayChangeData(row)
+	if a.link.Skips(row, c.Args) {
+		return true
+	}
 	if replication.IsNote(c.Args) {
 		a.applyNote(c.Args)
 		return true

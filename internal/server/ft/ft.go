@@ -97,6 +97,9 @@ func (s *Search) Peers() *scatter.Peers { return s.peers }
 // CloseLinks closes the idle connections to other nodes, and cancels the commands that wait for a connection.
 func (s *Search) CloseLinks() { s.peers.Close() }
 
+// CloseCursors closes all cursors. The gate must be held exclusively.
+func (s *Search) CloseCursors() { s.cursors.closeIf(func(*cursor) bool { return true }) }
+
 // IndexesDropped implements registry.Owner. It closes the cursors of the dropped indexes.
 func (s *Search) IndexesDropped() {
 	s.cursors.closeIf(func(c *cursor) bool { return c.index.Dropped() })

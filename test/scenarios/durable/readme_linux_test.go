@@ -106,6 +106,8 @@ func (n *newcomer) run(line, output string) {
 		if err := syscall.Kill(leaders[len(leaders)-1], syscall.SIGKILL); err != nil {
 			n.t.Fatal(err)
 		}
+		// A person takes longer to type than the other nodes to notice, and so is not relayed to the dead one.
+		n.group.awaitNumbers(n.t, "kill -9", len(leaders)+1)
 	default:
 		n.t.Fatalf("the test cannot run README's command %q", line)
 	}

@@ -19,6 +19,7 @@ import (
 	"vermilion/internal/server/durable/leaderproxy"
 	"vermilion/internal/server/durable/raftbus"
 	"vermilion/internal/server/durable/raftdir"
+	"vermilion/internal/server/durable/raftrewind"
 	"vermilion/internal/server/durable/raftverify"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/engine/changelog"
@@ -37,6 +38,8 @@ type Subsystems struct {
 	Indexes  Indexes
 	// SetLeaderLink sets whether INFO and ROLE report the link to the leader as up. Any goroutine may call it.
 	SetLeaderLink func(up bool)
+	// CloseCursors closes the cursors of all searches. The gate must be held exclusively.
+	CloseCursors func()
 }
 
 // Replicas serves the ordinary replicas of this node, and the clients that wait for them.
@@ -55,6 +58,9 @@ type Indexes interface {
 	IsRebuilding() bool
 	// RequireComplete turns all backfills into rebuilds. The gate must be held exclusively.
 	RequireComplete()
+	// SkipsKeys reports whether an index ignores the keys that have not been written since it was created. The gate
+	// must be held.
+	SkipsKeys() bool
 }
 
 // Shard is the group's part in a cluster of several groups.
@@ -86,6 +92,7 @@ type Group struct {
 	replicas      Replicas
 	indexes       Indexes
 	setLeaderLink func(up bool)
+	closeCursors  func()
 
 	Discovery *discovery.Service
 	Shared    *groupstate.State // further kinds of state are registered here
@@ -117,6 +124,9 @@ type Group struct {
 	isNew     bool             // the node has never loaded the group's data; used by the tasks after Open
 	hasMemory bool             // a dataset is loaded, and is not in the evidence yet; used by the tasks
 
+	rewinds   *raftrewind.Service
+	rewinding atomic.Pointer[rewinding] // nil unless the dataset has doubtful keys
+
 	snapshotTurn chan struct{} // receives when the node has reached the head of the snapshot queue
 
 	member   atomic.Pointer[member]          // nil before Open
@@ -140,13 +150,14 @@ func New(e *engine.Engine, s Subsystems) *Group {
 		broker: s.Broker, scripts: s.Scripts, persist: s.Persist, replicas: s.Replicas, setLeaderLink: s.SetLeaderLink,
 		timeout: time.Duration(e.Cfg.RaftElectionTimeout) * time.Millisecond,
 		seeds:   e.Cfg.RaftNodes, worker: e.Space.NewWorker(), announce: make(chan struct{}, 1),
-		snapshotTurn: make(chan struct{}, 1), indexes: s.Indexes,
+		snapshotTurn: make(chan struct{}, 1), indexes: s.Indexes, closeCursors: s.CloseCursors,
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
 	g.initBus()
 	g.leaderLog.group = g
 	g.feeder.group = g
 	g.verifier = raftverify.New(g.ctx, e, g.bus, verifyHost{g}, g.operationTimeout())
+	g.rewinds = raftrewind.New(e, g.bus, rewindHost{verifyHost{g}}, g.operationTimeout())
 	g.timings.init(e)
 	g.proxy = leaderproxy.New(e, busHost{g})
 	g.leaderLog.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease

@@ -40,9 +40,9 @@ type tenure struct {
 	waiting    waitingBatches    // guarded likewise
 	pending    atomic.Bool       // batches is not empty
 
-	// Two buffers take turns as the data of batches. Both fields are guarded by leaderLog.mu.
-	taken []byte // the data of the batch that the node has taken last
-	spare []byte // empty
+	// A batch is kept until it commits, for a rewind, and its buffer is then reused. Both fields are guarded likewise.
+	taken  []raftgroup.Batch // proposed
+	spares [][]byte          // empty
 
 	committed atomic.Int64 // the local offset up to which writes have committed
 	lease     atomic.Int64 // the end of the lease, on the clock of now
@@ -58,6 +58,8 @@ const (
 	maxUncommitted = 32 << 20
 	// maxIdleBuffer is the capacity in bytes of the largest buffer that is kept for reuse.
 	maxIdleBuffer = 4 << 20
+	// maxSpares is the number of such buffers for batches.
+	maxSpares = 4
 )
 
 // expect creates the tenure for a term, which receives the confirmations from then on.
@@ -138,8 +140,12 @@ func concat(buffer []byte, pieces [][]byte) []byte {
 // openBatch returns the batch that takes the write after the local offset end. The caller must hold leaderLog.mu.
 func (t *tenure) openBatch(end int64) *raftgroup.Batch {
 	if n := len(t.batches); n == 0 || t.batchEnded || len(t.batches[n-1].Data) >= fullBatchSize {
-		t.batches, t.batchEnded = append(t.batches, raftgroup.Batch{Data: t.spare}), false
-		t.spare = nil
+		var b raftgroup.Batch
+		if last := len(t.spares) - 1; last >= 0 {
+			b.Data = t.spares[last]
+			t.spares = slices.Delete(t.spares, last, last+1)
+		}
+		t.batches, t.batchEnded = append(t.batches, b), false
 		t.pending.Store(true)
 		t.waiting.begin(end)
 	}
@@ -169,21 +175,32 @@ func (l *leaderLog) nextBatch(term uint64) (b raftgroup.Batch, ok bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	t := l.latest
-	if t == nil || t.term != term {
-		return b, false
-	}
-	if t.taken != nil && cap(t.taken) <= maxIdleBuffer {
-		t.spare = t.taken[:0]
-	}
-	t.taken = nil
-	if len(t.batches) == 0 {
+	if t == nil || t.term != term || len(t.batches) == 0 {
 		return b, false
 	}
 	b, t.batches[0] = t.batches[0], raftgroup.Batch{}
-	t.batches, t.taken = t.batches[1:], b.Data
+	t.batches, t.taken = t.batches[1:], append(t.taken, b)
 	t.pending.Store(len(t.batches) != 0)
 	b.Clock = l.group.space.Now().UnixMilli()
 	return b, true
+}
+
+// release drops the batches that have committed, up to a local offset. The caller must hold leaderLog.mu.
+func (t *tenure) release(committed int64) {
+	n := 0
+	for ; n < len(t.taken) && t.taken[n].LocalOffset <= committed; n++ {
+		if data := t.taken[n].Data; data != nil && cap(data) <= maxIdleBuffer && len(t.spares) < maxSpares {
+			t.spares = append(t.spares, data[:0])
+		}
+	}
+	t.taken = slices.Delete(t.taken, 0, n)
+}
+
+// unconfirmed returns the batches that are not known to have committed. t must have stopped executing commands.
+func (l *leaderLog) unconfirmed(t *tenure) []raftgroup.Batch {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return slices.Concat(t.taken, t.batches)
 }
 
 // confirm implements raftgroup.Host.Confirm.
@@ -196,6 +213,7 @@ func (l *leaderLog) confirm(c raftgroup.Confirmation) {
 		return
 	}
 	t.waiting.end(c.LocalOffset, &g.timings.commit)
+	t.release(c.LocalOffset)
 	l.mu.Unlock()
 	if c.LocalOffset != 0 {
 		t.committed.Store(c.LocalOffset)

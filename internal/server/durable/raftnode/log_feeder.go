@@ -14,6 +14,7 @@ import (
 	"vermilion/internal/keyspace"
 	"vermilion/internal/server/durable/raftbus"
 	"vermilion/internal/server/durable/raftdir"
+	"vermilion/internal/server/durable/raftrewind"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/engine/changelog"
 )
@@ -78,16 +79,19 @@ func (f *logFeeder) apply(ctx context.Context, data []byte, skipFailures bool) e
 // applyMessage applies a record that does not hold commands.
 func (f *logFeeder) applyMessage(ctx context.Context, r changelog.Record) error {
 	g := f.group
-	if r.Kind == decisionKind {
+	switch {
+	case r.Kind == decisionKind:
 		return g.applyDecision(ctx, r)
-	}
-	if r.Kind != digestKind {
+	case r.Kind == raftrewind.RecordKind:
+		g.applyValues(ctx, r.Data)
+		return nil
+	case r.Kind != digestKind:
 		return g.Shared.Apply(ctx, g.worker, r)
-	}
-	if r.DB >= g.space.Databases() {
+	case r.DB >= g.space.Databases():
 		return fmt.Errorf("it refers to database %d, but databases is %d", r.DB, g.space.Databases())
-	}
-	if ctx.Err() != nil { // the commands before it may not have run
+	case ctx.Err() != nil: // the commands before it may not have run
+		return nil
+	case g.rewinding.Load() != nil: // doubtful keys are expected to differ
 		return nil
 	}
 	g.worker.Enter()
@@ -204,6 +208,12 @@ func (l *logLink) Leave() { close(l.ended) }
 
 // Received implements engine.Link.
 func (l *logLink) Received() {}
+
+// Skips implements engine.Link.
+func (l *logLink) Skips(row *cmdtable.Row, args [][]byte) bool {
+	r := l.group.rewinding.Load()
+	return r != nil && r.Skips(row, args)
+}
 
 // Refuse implements engine.Link. A follower has no limits of its own.
 func (l *logLink) Refuse(row *cmdtable.Row) string {

@@ -36,6 +36,8 @@ type member struct {
 	changed     chan struct{} // signaled when the node's state has changed
 	applyBuffer []byte        // used only by runTasks
 
+	unconfirmed []raftgroup.Batch // the last batches of a tenure, until the next task; used only by runTasks
+
 	filesDeleted error // the last result of raftdir.Dir.CheckPresent; used only by writeLog
 
 	mu   simtime.Mutex

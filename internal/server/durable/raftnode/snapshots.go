@@ -116,6 +116,7 @@ func (g *Group) writeSnapshot(ctx context.Context, b *persistence.BackgroundSave
 
 // load performs raftgroup.TaskLoad.
 func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
+	g.cancelRewind()
 	g.preserveDisputed(ctx)
 	began := time.Now()
 	g.history = historyOfCopy(t.History, g.cfg.RaftCopy)
@@ -172,9 +173,13 @@ func (g *Group) retireDataset() {
 	g.space.RenewCursorTag()
 	g.verifier.DatasetReplaced()
 	g.replicas.DisconnectAll(w)
-	// Loading a key does not count as a change for these clients, so they would miss the writes in the snapshot.
+	g.disconnectWaiters() // loading a key does not count as a change, so they would miss the writes in the snapshot
+}
+
+// disconnectWaiters disconnects the clients that wait for changes. g.worker holds the gate exclusively.
+func (g *Group) disconnectWaiters() {
 	for _, s := range g.engine.ClientsWhere(waitsForChanges) {
-		s.KillAsync(w, engine.ErrKilled)
+		s.KillAsync(g.worker, engine.ErrKilled)
 	}
 }
 

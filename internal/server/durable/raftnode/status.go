@@ -171,6 +171,8 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Num("raft_dataset_broken", infotext.Flag(s.Defect != ""))
 	i.Num("raft_dataset_defects", s.Defects)
 	i.Num("raft_dataset_repairs", s.Repairs)
+	i.Num("raft_rewinds", s.Rewinds)
+	i.Num("raft_failed_rewinds", s.FailedRewinds)
 	i.Num("raft_forked_logs", g.forkedLogs.Load())
 	i.Num("raft_unapplied_changes", g.unapplied.Load())
 	i.Num("raft_log_format", int64(s.Format))

@@ -37,6 +37,8 @@ func (m *member) runTasks() {
 func (m *member) runTask(t task) {
 	g := m.group
 	done := func(offset int64, err error) { m.do(func(n *raftgroup.Node) { n.TaskDone(offset, err) }) }
+	unconfirmed := m.unconfirmed
+	m.unconfirmed = nil
 	switch t.Kind {
 	case raftgroup.TaskLoad:
 		done(0, g.load(m.ctx, t.Task))
@@ -60,6 +62,8 @@ func (m *member) runTask(t task) {
 		done(0, nil)
 	case raftgroup.TaskFollow:
 		m.follow(t.Planned, done)
+	case raftgroup.TaskRewind:
+		m.rewind(t.Offset, unconfirmed, done)
 	case raftgroup.TaskProbe:
 		m.probe()
 		done(0, nil)
@@ -180,6 +184,7 @@ func (m *member) follow(planned bool, done func(offset int64, err error)) {
 	t := g.leaderLog.current.Load()
 	t.planned.Store(planned)
 	offset := g.stopExecuting()
+	m.unconfirmed = g.leaderLog.unconfirmed(t)
 	if !planned {
 		g.endTenure()
 		done(offset, nil)
@@ -230,7 +235,7 @@ func (g *Group) endTenure() {
 	defer g.leaderLog.mu.Unlock()
 	if t := g.leaderLog.latest; t.ended.Load() {
 		t.batches = nil // release the memory
-		t.taken, t.spare = nil, nil
+		t.taken, t.spares = nil, nil
 	}
 	g.engine.ReleaseReplies()
 }

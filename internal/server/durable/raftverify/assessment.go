@@ -96,6 +96,17 @@ func (a *Assessment) Restore(snapshot []byte) error {
 	return nil
 }
 
+// Holders returns the nodes that have had this dataset, or a part of it, since it was last found right.
+func (a *Assessment) Holders() []uint64 { return a.state.Load().Holders }
+
+// AddHolders records that keys have been copied from a dataset with the given holders. Like any copy, the node then
+// asks for a pass, and has no vote of its own until one has cleared it. The gate must be held exclusively.
+func (a *Assessment) AddHolders(ids []uint64) {
+	s := *a.state.Load()
+	s.Holders = union(s.Holders, ids)
+	a.state.Store(&s)
+}
+
 func union(a, b []uint64) []uint64 {
 	all := slices.Concat(a, b)
 	slices.Sort(all)

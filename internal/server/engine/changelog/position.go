@@ -37,6 +37,14 @@ func (c *Log) Restart(h replication.History, offset int64, db int) {
 	c.NoteWrite()
 }
 
+// Truncate takes the replication stream back to an offset after which nothing has committed. The stream must continue
+// with a SELECT, as that of a new leader does. The gate must be held exclusively, and no replica may be attached.
+func (c *Log) Truncate(offset int64) {
+	c.Stream.Truncate(offset)
+	c.Replicas.End.Store(offset)
+	c.NoteWrite()
+}
+
 // Reselect makes a master's replication stream continue with a SELECT. It has no effect on a replica, which passes on
 // its master's stream unchanged. The gate must be held exclusively.
 func (c *Log) Reselect() {

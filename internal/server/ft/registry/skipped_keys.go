@@ -33,6 +33,9 @@ type keySet map[string]bool
 // skipsKeys reports whether the index ignores the keys that have not been written since its creation.
 func (ix *Index) skipsKeys() bool { return ix.skipsInitialScan && !ix.indexedSkippedKeys }
 
+// SkipsKeys reports whether any index does so. The caller must hold the gate.
+func (r *Registry) SkipsKeys() bool { return slices.ContainsFunc(r.indexes, (*Index).skipsKeys) }
+
 // indexedKeys returns the keys of the documents in a snapshot.
 func indexedKeys(snapshot *index.Snapshot) (iter.Seq[[]byte], error) {
 	all := &query.All{Attributes: query.Attributes{Weight: 1, Slop: -1}}

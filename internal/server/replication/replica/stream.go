@@ -141,6 +141,9 @@ func (m *masterStream) checkBufferDrained() {
 // Applied implements engine.Link.
 func (m *masterStream) Applied() { m.replicator.changes.AnnotateOffset(m.Loop.Worker) }
 
+// Skips implements engine.Link. A replica runs all commands.
+func (m *masterStream) Skips(*cmdtable.Row, [][]byte) bool { return false }
+
 // Acknowledge sends REPLCONF ACK. If the AOF is not yet synced up to the current offset, another ACK is sent after the
 // sync.
 func (m *masterStream) Acknowledge() {
