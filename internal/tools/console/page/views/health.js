@@ -79,8 +79,9 @@ const rules = [
 	},
 	{
 		bad: true,
+		// The Raft log has a check of its own.
 		find: (info) =>
-			!info.raft_group && // the Raft log has a check of its own
+			!info.raft_group &&
 			info.aof_last_write_status === 'err' && [
 				'The append-only file cannot be written.',
 				'Free up disk space. Writes are rejected until then.',
