@@ -15,7 +15,7 @@ func TestStream(t *testing.T) {
 		s := NewStream(backlogSize)
 		s.CreateBacklog()
 		var all []byte
-		var trimmed int64 // the start of the backlog after the last truncation
+		var trimmed int64            // the start of the backlog after the last truncation
 		readers := map[*Reader]int{} // expected offsets
 		t.Repeat(map[string]func(*rapid.T){
 			"append": func(t *rapid.T) {
