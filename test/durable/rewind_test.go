@@ -126,6 +126,22 @@ func TestRewindOrReload(t *testing.T) {
 	}
 }
 
+// RESTORE repairs a consumer group that has read more entries than were added, and digests hide the difference.
+func TestRewindKeepsEntriesRead(t *testing.T) {
+	withGroup(t, grouptest.Options{}, func(t *testing.T, g *grouptest.Group) {
+		mustAll(t, g, "XADD s 1 f v", "XADD s 2 f v", "XADD s 3 f v", "XGROUP CREATE s g 1 ENTRIESREAD 2",
+			"XREADGROUP GROUP g c NOACK STREAMS s >")
+		old := loseWrites(t, g, "XADD s 4 f lost")
+		wantRejoined(t, g, old, "")
+		c := old.Client(t)
+		c.Must(t, "READONLY")
+		got, want := c.Must(t, "XINFO", "GROUPS", "s"), g.Must(t, "XINFO", "GROUPS", "s")
+		if got.String() != want.String() {
+			t.Errorf("the former leader has %s, and the leader %s", got, want)
+		}
+	})
+}
+
 // The tail is longer than the replication backlog, and the values take many records.
 func TestRewindOfManyKeys(t *testing.T) {
 	options := grouptest.Options{Args: []string{"--repl-backlog-size", "16kb"}}

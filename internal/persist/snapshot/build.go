@@ -353,12 +353,28 @@ type Restored struct {
 func Restore(
 	a *arena.Arena, cfg *config.Config, value []byte, version, longestBitmap int, b *budget.Budget,
 ) (*Restored, error) {
+	r := restoredPool.Get().(*Restored)
+	r.decoder.MaxBitmapLen, r.decoder.KeepEntriesRead = longestBitmap, false
+	return r.decode(a, cfg, value, version, b)
+}
+
+// RestoreExactly is like Restore for a value from another node of a Raft group. It has no budget, and repairs nothing.
+func RestoreExactly(a *arena.Arena, cfg *config.Config, value []byte, version int) (*Restored, error) {
+	r := restoredPool.Get().(*Restored)
+	r.decoder.MaxBitmapLen, r.decoder.KeepEntriesRead = 0, true
+	return r.decode(a, cfg, value, version, nil)
+}
+
+// decode returns r with the decoded value. After an error, r must not be used.
+func (r *Restored) decode(
+	a *arena.Arena, cfg *config.Config, value []byte, version int, b *budget.Budget,
+) (*Restored, error) {
 	t, err := rdb.PayloadType(value, version)
 	if err != nil {
+		restoredPool.Put(r)
 		return nil, err
 	}
-	r := restoredPool.Get().(*Restored)
-	r.decoder.MaxBitmapLen, r.decoder.Sanitized = longestBitmap, 0
+	r.decoder.Sanitized = 0
 	r.build.cfg = cfg
 	r.build.begin(a, t.Kind())
 	r.build.budget = b

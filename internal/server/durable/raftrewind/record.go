@@ -96,7 +96,7 @@ func addValue(e *engine.Engine, w *keyspace.Worker, k keyspace.Key, v value) err
 	if err != nil {
 		return err
 	}
-	restored, err := snapshot.Restore(db.Arena(k), e.Cfg, encoded, version, 0, nil)
+	restored, err := snapshot.RestoreExactly(db.Arena(k), e.Cfg, encoded, version)
 	if err != nil {
 		return err
 	}
