@@ -83,6 +83,12 @@ var setupRunbooks = []runbook{{
 	steps: steps(
 		action("stop the applications", target{}, pauseApplication),
 		onEach("bc", "stop", (*machine).stop),
+		wait("a knows no leader", func(s *site) error {
+			if s.machine("a").status("leader") != "" {
+				return errNotYet
+			}
+			return nil
+		}),
 		action("save, stop and move raft-dir away on", node("a"), func(_ *site, m *machine) error {
 			if _, err := m.doLocally("SAVE"); err != nil {
 				return err
