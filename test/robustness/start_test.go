@@ -94,11 +94,15 @@ var logLine = regexp.MustCompile(`(?m)^\d+:[A-Z] \d\d \w\w\w \d{4} \d\d:\d\d:\d\
 
 var versionInText = regexp.MustCompile(`\(Redis \d+\.\d+\.\d+\)`)
 
+// optionInText matches our name for the place of a bad option. To Redis, the first option is line 2 of a file.
+var optionInText = regexp.MustCompile(`Reading the command line, at the option \S+`)
+
 // reason extracts the cause of a failed start from a server's output: all of standard error plus the logged warnings,
 // without timestamps, paths and the messages that every start logs.
 func reason(text, dir string) string {
 	text = strings.ReplaceAll(text, dir, "DIR")
 	text = versionInText.ReplaceAllString(text, "(Redis)")
+	text = optionInText.ReplaceAllString(text, "Reading the configuration file, at line 2")
 	text = logLine.ReplaceAllString(text, "$1")
 	var keep []string
 	for line := range strings.Lines(text) {
