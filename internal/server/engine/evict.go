@@ -33,7 +33,7 @@ func (l *Loop) PerformEvictions() bool {
 		}
 	}
 	l.checkRetiredGrowth()
-	if l.measureExcess() <= 0 || l.Engine.CanSpill() {
+	if l.measureExcess() <= 0 || l.budget.spilling {
 		l.Engine.Counters.OverLimit.record(false)
 		return true
 	}

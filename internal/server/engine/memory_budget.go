@@ -16,6 +16,7 @@ type memoryBudget struct {
 	measuredAt int64 // Unix ms; 0 if the budget is invalid
 	limit      int64 // the value that Loop.ownMemory may reach
 	full       bool  // memory use was over maxmemory
+	spilling   bool  // it was full, and the tier could help
 	// evicting is true if the loop had to evict keys to get below maxmemory. Until the next measurement, it evicts as
 	// much as it allocates.
 	evicting bool
@@ -46,6 +47,7 @@ func (l *Loop) measureExcess() int64 {
 	}
 	share := max(0, -excess) / int64(len(l.Engine.Loops))
 	l.budget = memoryBudget{measuredAt: l.Worker.Now, limit: l.ownMemory() + share, full: excess > 0}
+	l.budget.spilling = l.budget.full && l.Engine.CanSpill()
 	return excess
 }
 

@@ -104,7 +104,9 @@ func (l *Loop) lacksMemory() bool {
 	if !e.Conditions.Any(HasMaxmemory) || (l.budgetIsCurrent() && l.overBudget() <= 0) {
 		return false
 	}
-	return l.measureExcess() > 0 && e.CanSpill()
+	// If the tier has given up since it let the write pass PerformEvictions, waiting makes it go through that again.
+	wasSpilling := l.budget.spilling
+	return l.measureExcess() > 0 && (l.budget.spilling || wasSpilling)
 }
 
 // mayAwaitTier reports whether a command with one key, which is locked, must take the slow path because it may have to

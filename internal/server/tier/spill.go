@@ -46,11 +46,13 @@ func (t *Tier) spillInBackground() {
 	var worked time.Duration // since the last rest or pause
 	for goOn := true; goOn; {
 		changed, began := t.store.Changed(), time.Now()
+		w.Enter()
 		m, vain, err := t.spillIfShort(w)
-		worked += time.Since(began)
 		if m.admitsWriters() || !t.CanSpill() {
-			t.resumeWriters()
+			t.resumeWriters() // inside the gate, so that maxmemory is still that of m
 		}
+		w.Leave()
+		worked += time.Since(began)
 		switch {
 		case !m.isShort():
 			goOn, worked = t.pause(t.memoryIsShort, nil), 0
@@ -64,11 +66,8 @@ func (t *Tier) spillInBackground() {
 	}
 }
 
-// spillIfShort is like step for the background spiller, which is outside the gate. It does nothing unless memory is
-// short and the store has room.
+// spillIfShort is like step for the background spiller. It does nothing unless memory is short and the store has room.
 func (t *Tier) spillIfShort(w *keyspace.Worker) (m memory, vain bool, err error) {
-	w.Enter()
-	defer w.Leave()
 	m = t.measure(w.Space())
 	t.background.observe(m)
 	switch {
