@@ -56,6 +56,27 @@ func TestMasterAndReplicas(t *testing.T) {
 	})
 }
 
+// The writes that a master keeps for a replica do not count toward maxmemory, but values are spilled to make room.
+func TestStalledReplica(t *testing.T) {
+	world.Run(t, func(t *testing.T, w *world.World) {
+		master := w.Start("master", tierArgs(largeMaxmemory, 256*mb)...)
+		replica := w.Start("replica", plainArgs...)
+		c, keys := connect(t, master), 2*largeMaxmemory/valueSize
+		c.setStrings(0, keys)
+		replica.Must("REPLICAOF", master.IP(), "6379")
+		awaitReplica(w, master, replica)
+		replica.Pause()
+		for c.checkLimits().Int("mem_not_counted_for_evict") < largeMaxmemory/2 {
+			c.setStrings(keys, keys+100)
+			keys += 100
+		}
+		replica.Resume()
+		awaitReplica(w, master, replica)
+		c.wantInfo("sync_full", "1")
+		connect(t, replica).wantStrings(0, keys)
+	})
+}
+
 func TestSave(t *testing.T) {
 	world.Run(t, func(t *testing.T, w *world.World) {
 		n := w.Start("server", tenfoldArgs(t)...)
@@ -158,12 +179,14 @@ func moveSlot(w *world.World, source, target client, begin func()) {
 			}
 			m.compare(commands, replies)
 		})
-		source.checkCountedMemory() // it buffers the writes until the slot has been copied, as for a full sync
+		source.checkLimits()
 		target.checkLimits()
 		return m.tested == target
 	})
 	m.churn(m.keys / 4)
 	m.wantTiered("target", target)
+	info := source.checkLimits()
+	t.Logf("source: peak %.3f times maxmemory", ratio(info.Int("used_memory_peak"), info.Int("maxmemory")))
 	w.Await("the source has freed its records", func() bool { return source.info()["tier_live_bytes"] == "0" })
 }
 

@@ -47,13 +47,13 @@ func (e *Engine) MemoryOverLimit() int64 {
 // NotCountedMemory returns the part of UsedMemory that must not cause eviction. It includes the replication buffers of
 // slow replicas, because each evicted key adds a deletion to those buffers and makes them larger. It also includes
 // memory that will soon be released as a result of earlier deletions, and the few megabytes that compression needs, so
-// that compressing or reading a value never evicts another. See also uncountedBuffers.
+// that compressing or reading a value never evicts another. See also uncountedClientBuffers.
 func (e *Engine) NotCountedMemory() int64 {
 	return e.Space.RetiredMemory() - e.countedReplyMemory() + e.notCountedOutsideKeyspace() + e.migrationBuffers()
 }
 
 func (e *Engine) notCountedOutsideKeyspace() int64 {
-	n := e.ReplicaBufferMemory() + e.Space.CompressionMemory() + e.uncountedBuffers()
+	n := e.ReplicaBufferMemory() + e.Space.CompressionMemory() + e.uncountedClientBuffers()
 	if e.Hooks.Reclaimable != nil {
 		n += e.Hooks.Reclaimable()
 	}

@@ -43,14 +43,20 @@ func (e *Engine) CanSpill() bool { return e.Hooks.Tier != nil && e.Hooks.Tier.Ca
 // countedBufferDivisor gives the fraction of maxmemory up to which buffers count toward it on a server with a tier.
 const countedBufferDivisor = 4
 
-// uncountedBuffers returns the bytes of client and read buffers that do not count toward maxmemory. Evicting a cold key
-// frees only a few dozen bytes, so a burst of clients could otherwise cost a cache all of its data.
-func (e *Engine) uncountedBuffers() int64 {
+// uncountedClientBuffers returns the bytes of client and read buffers that do not count toward maxmemory. Evicting a
+// cold key frees only a few dozen bytes, so a burst of clients could otherwise cost a cache all of its data.
+func (e *Engine) uncountedClientBuffers() int64 {
 	if e.Hooks.Tier == nil {
 		return 0
 	}
 	buffers := e.clientBuffers() + e.countedReplyMemory() + e.Hooks.Tier.ReadBytes()
 	return max(0, buffers-int64(e.Cfg.Maxmemory/countedBufferDivisor))
+}
+
+// UncountedBuffers returns the bytes of the buffers for replicas, slot migrations and clients that are part of
+// NotCountedMemory. No key may be evicted for them, but values may be spilled. The caller must be inside the gate.
+func (e *Engine) UncountedBuffers() int64 {
+	return e.ReplicaBufferMemory() + e.migrationBuffers() + e.uncountedClientBuffers()
 }
 
 // tierWaits is what a command has waited for.

@@ -8,8 +8,9 @@
 //
 // # Memory pressure
 //
-// A background goroutine spills values while less than a twentieth of maxmemory is free. If memory exceeds maxmemory
-// nevertheless, what happens depends on one question: can the tier help?
+// A background goroutine spills values while less than a twentieth of maxmemory is free. It also makes room for
+// the buffers that do not count toward maxmemory, such as those of a slow replica. If the memory that counts exceeds
+// maxmemory nevertheless, what happens depends on one question: can the tier help?
 //
 //	the store has room, and there are values to spill   writers wait; nothing is evicted or refused
 //	the store is full, or its disk is full or failing   maxmemory-policy applies; evicting cold keys makes room again

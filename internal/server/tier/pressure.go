@@ -4,8 +4,9 @@ import "sync/atomic"
 
 // memory is a measurement of the memory in use, in bytes.
 type memory struct {
-	limit  int64 // maxmemory; 0 for none
-	excess int64 // over the limit; negative if there is room
+	limit   int64 // maxmemory; 0 for none
+	excess  int64 // over the limit; negative if there is room
+	buffers int64 // not part of excess, because they must not cause an eviction or a refusal
 }
 
 // freeIsBelow reports whether less than a percentage of the limit is free.
@@ -13,8 +14,11 @@ func (m memory) freeIsBelow(percent int64) bool {
 	return m.limit != 0 && -m.excess < m.limit*percent/100
 }
 
-// isShort reports whether values should be spilled.
-func (m memory) isShort() bool { return m.freeIsBelow(5) }
+// withBuffers returns the measurement in which the buffers count toward the limit.
+func (m memory) withBuffers() memory { return memory{limit: m.limit, excess: m.excess + m.buffers} }
+
+// isShort reports whether values should be spilled. That loses nothing, so it also makes room for the buffers.
+func (m memory) isShort() bool { return m.withBuffers().freeIsBelow(5) }
 
 // isFull reports whether memory is as good as used up.
 func (m memory) isFull() bool { return m.freeIsBelow(1) }

@@ -37,7 +37,12 @@ func (t *Tier) measure(space *keyspace.Space) memory {
 	if live := t.engine.Space; space != live {
 		excess += space.LiveMemory() - live.LiveMemory()
 	}
-	return memory{limit: int64(t.cfg.Maxmemory), excess: excess}
+	return t.memoryWith(excess)
+}
+
+// memoryWith completes a measurement, of which the caller has the excess. The caller must be inside the gate.
+func (t *Tier) memoryWith(excess int64) memory {
+	return memory{limit: int64(t.cfg.Maxmemory), excess: excess, buffers: t.engine.UncountedBuffers()}
 }
 
 // spillInBackground spills values whenever memory is short, until the tier stops.

@@ -132,13 +132,13 @@ func (t *Tier) tick(w *keyspace.Worker, now time.Time) {
 
 // Observe implements engine.Tier.
 func (t *Tier) Observe(excess int64) {
-	m := memory{limit: int64(t.cfg.Maxmemory), excess: excess}
+	m := t.memoryWith(excess)
 	t.background.observe(m)
 	t.reads.setLimit(m.limit)
 	if m.isShort() {
 		signal(t.memoryIsShort)
 	}
-	budget := -excess / 2 // writes may need the rest before the next measurement
+	budget := -m.withBuffers().excess / 2 // writes may need the rest before the next measurement
 	if m.limit == 0 {
 		budget = math.MaxInt64
 	}
