@@ -16,7 +16,7 @@ type memoryBudget struct {
 	measuredAt int64 // Unix ms; 0 if the budget is invalid
 	limit      int64 // the value that Loop.ownMemory may reach
 	full       bool  // memory use was over maxmemory
-	spilling   bool  // it was full, and the tier could help
+	spilling   bool  // memory use was over maxmemory, and Engine.CanSpill was true
 	// evicting is true if the loop had to evict keys to get below maxmemory. Until the next measurement, it evicts as
 	// much as it allocates.
 	evicting bool

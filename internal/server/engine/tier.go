@@ -110,7 +110,8 @@ func (l *Loop) lacksMemory() bool {
 	if !e.Conditions.Any(HasMaxmemory) || (l.budgetIsCurrent() && l.overBudget() <= 0) {
 		return false
 	}
-	// If the tier has given up since it let the write pass PerformEvictions, waiting makes it go through that again.
+	// PerformEvictions may have admitted the write only because the tier could help. If that is no longer so, the write
+	// must still be postponed: it is then checked again, and maxmemory-policy applies.
 	wasSpilling := l.budget.spilling
 	return l.measureExcess() > 0 && (l.budget.spilling || wasSpilling)
 }
