@@ -135,7 +135,7 @@ func (l Lineage) Describe() string {
 
 // ParseLineage is the inverse of Lineage.String. It returns the zero value for a malformed text, which proves nothing.
 func ParseLineage(text string) Lineage {
-	fields := strings.SplitN(text, ",", 1+maxTimelines)
+	fields := strings.SplitN(upgradeLineage(text), ",", 1+maxTimelines)
 	if len(fields) < 2 {
 		return Lineage{}
 	}

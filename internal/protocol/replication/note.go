@@ -60,8 +60,8 @@ func (n Note) Command() [][]byte {
 
 // IsNote reports whether a command carries a note, which may be malformed.
 func IsNote(args [][]byte) bool {
-	return len(args) == 3 && string(args[1]) == "capa" && bytes.HasPrefix(args[2], []byte(notePrefix)) &&
-		bytes.EqualFold(args[0], []byte("REPLCONF"))
+	return len(args) == 3 && string(args[1]) == "capa" && bytes.EqualFold(args[0], []byte("REPLCONF")) &&
+		strings.HasPrefix(upgradeNote(string(args[2])), notePrefix)
 }
 
 // ParseNote is the inverse of Note.Command. For any other command, and with the error for a malformed note, it returns
@@ -70,7 +70,7 @@ func ParseNote(args [][]byte) (Note, error) {
 	if !IsNote(args) {
 		return Note{}, nil
 	}
-	name, value, isValid := strings.Cut(string(args[2][len(notePrefix):]), ":")
+	name, value, isValid := strings.Cut(upgradeNote(string(args[2]))[len(notePrefix):], ":")
 	n := Note{Type: NoteType(name)}
 	switch n.Type {
 	case CompressionNote, ImportModeNote:
