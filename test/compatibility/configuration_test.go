@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,9 +55,15 @@ func writeParameters(t *testing.T, _ release, dir string) {
 	must(t, os.WriteFile(filepath.Join(dir, "names"), []byte(names.String()), 0o600))
 }
 
+// deletedParameters are those for which CHANGELOG.md has the upgrade step to remove them from the configuration.
+var deletedParameters = []string{
+	"repl-rollback-timeout", "repl-rollback-replicas", "repl-kept-copies", "maxmemory-shrink-protection",
+	"cluster-slot-migration-eviction",
+}
+
 func checkParameters(t *testing.T, _ release, dir string) {
 	for name := range strings.FieldsSeq(read(t, filepath.Join(dir, "names"))) {
-		if config.Lookup(name) == nil {
+		if config.Lookup(name) == nil && !slices.Contains(deletedParameters, name) {
 			t.Errorf("the parameter %s is no longer accepted", name)
 		}
 	}

@@ -10,11 +10,10 @@ import (
 	"path/filepath"
 	"testing"
 
-	"vermilion/internal/base/version"
 	"vermilion/test/oracle"
 )
 
-var generate = flag.Bool("generate", false, "write the fixtures of the current version before testing")
+var generate = flag.String("generate", "", "write fixtures to this `directory` in testdata, instead of loading any")
 
 func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
@@ -46,25 +45,28 @@ var fixtures = []fixture{
 	{"sentinel", writeSentinel, checkSentinel},
 }
 
-// A release is a version that has a directory in testdata.
+// A release is a commit that has a directory in testdata.
 type release string
-
-const current = release(version.Vermilion)
 
 func (r release) file(name string) string { return filepath.Join("testdata", string(r), name) }
 
+// TestFixtures loads the archives that exist. TestFilesAreUnchanged fails if one is missing.
 func TestFixtures(t *testing.T) {
+	if *generate != "" {
+		t.Cleanup(func() { appendChecksums(t, release(*generate)) })
+	}
 	for _, f := range fixtures {
 		t.Run(f.name, func(t *testing.T) {
 			t.Parallel()
-			if *generate {
-				f.generate(t)
-			}
-			if _, err := os.Stat(f.archive(current)); err != nil {
-				t.Errorf("%v; doc.go explains how to write the fixtures of a new version", err)
+			if *generate != "" {
+				f.generate(t, release(*generate))
+				return
 			}
 			archives, err := filepath.Glob(f.archive("*"))
 			must(t, err)
+			if len(archives) == 0 {
+				t.Error("no release has this fixture; doc.go explains how to write it")
+			}
 			for _, archive := range archives {
 				name := filepath.Base(filepath.Dir(archive))
 				t.Run(name, func(t *testing.T) { f.check(t, release(name), unpack(t, archive)) })
@@ -75,14 +77,14 @@ func TestFixtures(t *testing.T) {
 
 func (f fixture) archive(r release) string { return r.file(f.name + ".zip") }
 
-func (f fixture) generate(t *testing.T) {
-	archive := f.archive(current)
+func (f fixture) generate(t *testing.T, r release) {
+	archive := f.archive(r)
 	if _, err := os.Stat(archive); !errors.Is(err, fs.ErrNotExist) {
-		t.Fatalf("%s exists; delete it first, but only if %s has not been released", archive, current)
+		t.Fatalf("%s exists, and a fixture is never replaced", archive)
 	}
 	dir := t.TempDir()
 	// The end of the subtest stops its servers.
-	if !t.Run("generate", func(t *testing.T) { f.write(t, current, dir) }) {
+	if !t.Run("generate", func(t *testing.T) { f.write(t, r, dir) }) {
 		t.FailNow()
 	}
 	var data bytes.Buffer
