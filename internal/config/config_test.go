@@ -332,7 +332,7 @@ func TestRewriteAll(t *testing.T) {
 		t.Errorf("directives: %+v", again.Directives)
 	}
 	info, err := os.Stat(c.ConfigFile)
-	if err != nil || info.Mode().Perm() != 0o644 {
+	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("mode of the rewritten file: %v, %v", info.Mode(), err)
 	}
 	left, _ := filepath.Glob(filepath.Join(dir, "*"))

@@ -50,9 +50,6 @@ type Host struct {
 	// FS holds the configuration file and all files in which the server keeps data or state. nil means fsys.OS.
 	// Certificates, the PID file, the log and a Sentinel's scripts are always files of the operating system.
 	FS fsys.FS
-
-	// Umask is the process's file mode creation mask. A file created by CONFIG REWRITE gets mode 0644 &^ Umask.
-	Umask os.FileMode
 }
 
 // Errors that Host.RenameCommand may return.

@@ -163,7 +163,6 @@ func testHost(dir string) Host {
 			dir = to
 			return nil
 		},
-		Umask: 0o022,
 	}
 }
 

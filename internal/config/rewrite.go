@@ -258,7 +258,7 @@ func (c *Config) ReplaceFile(path, text string) error {
 }
 
 // writeCopy writes text to a temporary file in dir, syncs it and returns its path. The file gets the permissions of the
-// file at targetPath.
+// file at targetPath. If there is none, only its owner can read it.
 func (c *Config) writeCopy(dir, targetPath, text string) (path string, err error) {
 	tmp, path, err := createTemp(c.FS(), filepath.Join(dir, filepath.Base(targetPath)))
 	if err != nil {
@@ -269,9 +269,7 @@ func (c *Config) writeCopy(dir, targetPath, text string) (path string, err error
 	_, err = io.WriteString(tmp, text)
 	if err == nil {
 		failureText = "Could not chmod config file"
-		if old, statErr := c.FS().Stat(targetPath); statErr != nil {
-			err = tmp.Chmod(0o644 &^ c.Host.Umask)
-		} else {
+		if old, statErr := c.FS().Stat(targetPath); statErr == nil {
 			err = fsys.Inherit(tmp, old)
 		}
 	}
@@ -293,7 +291,7 @@ func (c *Config) writeCopy(dir, targetPath, text string) (path string, err error
 func createTemp(files fsys.FS, prefix string) (f fsys.File, path string, err error) {
 	for {
 		path = fmt.Sprintf("%s.%d", prefix, rand.Uint32())
-		f, err = files.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, 0o600)
+		f, err = files.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_EXCL, fsys.PrivateFileMode)
 		if !errors.Is(err, fs.ErrExist) {
 			return f, path, err
 		}

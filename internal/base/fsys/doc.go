@@ -15,7 +15,8 @@
 //     durable, and SyncDir does not make the contents durable.
 //   - Rename is atomic: after a crash, the new name refers to either its previous file or the renamed file.
 //
-// Replacing a file safely therefore takes five steps: write a temporary file, Sync, Close, Rename, SyncDir.
+// Replacing a file safely therefore takes five steps: write a temporary file, Sync, Close, Rename, SyncDir. A finished
+// file is never truncated or reused, not even after its removal, because another program may still be reading it.
 //
 // A failed Sync must not be retried. Linux gives up on the pages that it could not write, but keeps them in the page
 // cache, so later syncs succeed and reads return data that is not on the disk (Rebello et al., "Can Applications

@@ -4,47 +4,31 @@ package fsys
 
 import (
 	"bytes"
+	"io"
 	"os"
 	"path/filepath"
 	"testing"
 )
 
-// TestHold checks that only a fully unlinked file is truncated.
-func TestHold(t *testing.T) {
-	content := bytes.Repeat([]byte("x"), 3*releaseStep+1)
+// TestHoldLeavesContentToReaders checks that a program that is copying a file gets all of it after its removal.
+func TestHoldLeavesContentToReaders(t *testing.T) {
+	content := bytes.Repeat([]byte("x"), 3<<20)
 	path := filepath.Join(t.TempDir(), "f")
-	for name, test := range map[string]struct {
-		change func() error
-		kept   string // path at which the contents must survive
-	}{
-		"removed":               {func() error { return os.Remove(path) }, ""},
-		"removed, still linked": {func() error { _ = os.Link(path, path+"2"); return os.Remove(path) }, path + "2"},
-		"not removed":           {func() error { return nil }, path},
-	} {
-		if err := os.WriteFile(path, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
-		other, err := os.Open(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		release := Hold(OS, path)
-		if err := test.change(); err != nil {
-			t.Fatal(err)
-		}
-		release()
-		info, err := other.Stat()
-		if err != nil {
-			t.Fatal(err)
-		}
-		other.Close()
-		if test.kept == "" {
-			if info.Size() > releaseStep {
-				t.Errorf("%s: %d bytes are left", name, info.Size())
-			}
-		} else if got, err := os.ReadFile(test.kept); err != nil || !bytes.Equal(got, content) {
-			t.Errorf("%s: the content has changed: %v", name, err)
-		}
+	if err := os.WriteFile(path, content, 0o600); err != nil {
+		t.Fatal(err)
 	}
-	Hold(OS, path+"3")() // a missing file is no error
+	reader, err := os.Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer reader.Close()
+	release := Hold(OS, path)
+	if err := os.Remove(path); err != nil {
+		t.Fatal(err)
+	}
+	release()
+	if got, err := io.ReadAll(reader); err != nil || !bytes.Equal(got, content) {
+		t.Errorf("read %d of %d bytes: %v", len(got), len(content), err)
+	}
+	Hold(OS, path)() // a missing file is no error
 }

@@ -5,4 +5,4 @@ package fsys
 import "os"
 
 // inheritOwner does nothing, because this system has no Unix file ownership.
-func inheritOwner(File, os.FileInfo) {}
+func inheritOwner(File, os.FileInfo) (keptGroup bool) { return true }

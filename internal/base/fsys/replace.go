@@ -16,9 +16,12 @@ func (system) Target(name string) string {
 }
 
 // Inherit copies the permissions of the replaced file, described by old, to f. It also copies the owner and group if
-// the process is permitted to.
+// the process is permitted to. If it cannot keep the group, only the owner has access, because the permissions would
+// otherwise apply to different accounts.
 func Inherit(f File, old os.FileInfo) error {
-	err := f.Chmod(old.Mode().Perm())
-	inheritOwner(f, old)
-	return err
+	mode := old.Mode().Perm()
+	if !inheritOwner(f, old) {
+		mode &= PrivateFileMode
+	}
+	return f.Chmod(mode)
 }

@@ -261,11 +261,3 @@ func TestSystemFiles(t *testing.T) {
 		t.Errorf("setting the limit to itself: %v", err)
 	}
 }
-
-func TestUmask(t *testing.T) {
-	old := syscall.Umask(0o027)
-	defer syscall.Umask(old)
-	if first, second := Umask(), Umask(); first != 0o027 || second != 0o027 {
-		t.Errorf("Umask = %o, then %o, want 27 both times", first, second)
-	}
-}

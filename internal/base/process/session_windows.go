@@ -7,6 +7,3 @@ func newSession() *syscall.SysProcAttr {
 	const detachedProcess = 0x8
 	return &syscall.SysProcAttr{CreationFlags: detachedProcess | syscall.CREATE_NEW_PROCESS_GROUP}
 }
-
-// Umask returns 0, because Windows has no file mode creation mask.
-func Umask() uint32 { return 0 }

@@ -12,7 +12,7 @@ import (
 // are in the file. If the disk fills up in the middle of a line, it removes that part if it can, so that the file has
 // only complete lines even if it is rotated before the next write.
 func appendToFile(files fsys.FS, path string, lines []byte) (n int, err error) {
-	f, err := files.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o640)
+	f, err := files.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, fsys.DataFileMode)
 	if err != nil {
 		return 0, err
 	}

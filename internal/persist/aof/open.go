@@ -48,7 +48,7 @@ func (s *Set) open(opt LogOptions, isRDB bool, writeBase func(fsys.File) error) 
 	changed := created || last.End.Known
 	last.End = Offset{} // the file is about to grow, so its recorded end offset becomes invalid
 	name := last.Name
-	f, err := s.FS.OpenFile(s.path(name), flags, 0o644)
+	f, err := s.FS.OpenFile(s.path(name), flags, fsys.DataFileMode)
 	if err != nil {
 		s.Logf(logfile.Warning, "Can't open the append-only file %s: %s", name, logfile.Strerror(err))
 		return nil, err
@@ -125,7 +125,7 @@ func (s *Set) openLast(opt LogOptions, m Manifest, manifestChanged bool, f fsys.
 // createBase writes a base file and lists it in the manifest m.
 func (s *Set) createBase(m *Manifest, isRDB bool, writeBase func(fsys.File) error) error {
 	temp := s.parentPath(tempBaseName(os.Getpid()))
-	f, err := s.FS.OpenFile(temp, os.O_RDWR|os.O_TRUNC|os.O_CREATE, 0o644)
+	f, err := s.FS.OpenFile(temp, os.O_RDWR|os.O_TRUNC|os.O_CREATE, fsys.DataFileMode)
 	if err != nil {
 		s.Logf(logfile.Warning, "Opening the temp file for AOF rewrite in rewriteAppendOnlyFile(): %s",
 			logfile.Strerror(err))

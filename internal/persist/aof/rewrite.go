@@ -132,7 +132,7 @@ func (s *Set) addIncr(startOffset int64) (fsys.File, int64, error) {
 }
 
 func (s *Set) createAppend(name string) (fsys.File, error) {
-	file, err := s.FS.OpenFile(s.path(name), os.O_WRONLY|os.O_APPEND|os.O_TRUNC|os.O_CREATE, 0o644)
+	file, err := s.FS.OpenFile(s.path(name), os.O_WRONLY|os.O_APPEND|os.O_TRUNC|os.O_CREATE, fsys.DataFileMode)
 	if err != nil {
 		s.Logf(logfile.Warning, "Can't open the append-only file %s: %s", name, logfile.Strerror(err))
 	}

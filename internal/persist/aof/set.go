@@ -219,7 +219,7 @@ func (s *Set) makeDir() error {
 	if fsys.IsDir(s.FS, s.dir()) {
 		return nil
 	}
-	err := fsys.MkdirIfMissing(s.FS, s.dir(), 0o755)
+	err := fsys.MkdirIfMissing(s.FS, s.dir(), fsys.DataDirMode)
 	if err != nil {
 		s.Logf(logfile.Warning, "Can't open or create append-only dir %s: %s", s.DirName, logfile.Strerror(err))
 		return err
@@ -294,7 +294,7 @@ func (s *Set) replaceManifest(m Manifest) error {
 }
 
 func (s *Set) writeTempManifest(temp string, m Manifest) error {
-	f, err := s.FS.OpenFile(s.path(temp), os.O_WRONLY|os.O_TRUNC|os.O_CREATE, 0o644)
+	f, err := s.FS.OpenFile(s.path(temp), os.O_WRONLY|os.O_TRUNC|os.O_CREATE, fsys.DataFileMode)
 	if err != nil {
 		s.Logf(logfile.Warning, "Can't open the AOF manifest file %s: %s", temp, logfile.Strerror(err))
 		return err

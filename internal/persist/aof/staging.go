@@ -125,7 +125,7 @@ func (s *Set) originPath() string { return s.path(s.FileName + ".preloaded") }
 // RecordOrigin is used after the AOF has been created by loading a backup. It writes a marker file that identifies that
 // backup.
 func (s *Set) RecordOrigin(backup string) error {
-	f, err := s.FS.OpenFile(s.originPath(), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	f, err := s.FS.OpenFile(s.originPath(), os.O_WRONLY|os.O_CREATE|os.O_TRUNC, fsys.DataFileMode)
 	if err != nil {
 		return err
 	}

@@ -205,7 +205,7 @@ func (l *Log) sealPrevious() error {
 
 // writeFile opens a file with the additional flags, writes data at offset, and syncs it.
 func (l *Log) writeFile(path string, flags int, data []byte, offset int) error {
-	f, err := l.fs.OpenFile(path, os.O_WRONLY|flags, 0o600)
+	f, err := l.fs.OpenFile(path, os.O_WRONLY|flags, fsys.PrivateFileMode)
 	if err != nil {
 		return err
 	}

@@ -39,7 +39,7 @@ func Main(args []string) int {
 	stdin := &recorder{src: os.Stdin}
 	dir := process.OpenWorkingDir() // loading the configuration changes it
 	detached := process.Detached()
-	d, err := configure(args, config.Host{Stdin: stdin, Umask: fs.FileMode(process.Umask())}, log, network.OS)
+	d, err := configure(args, config.Host{Stdin: stdin}, log, network.OS)
 	if err != nil {
 		return reportConfigError(log, err)
 	}

@@ -211,7 +211,7 @@ func (p *Persistence) prepareBackupDir(files aof.Options) (refusal string) {
 	}
 	name := files.DirName
 	dir := filepath.Join(files.Dir, name)
-	err := fsys.MkdirIfMissing(p.engine.FS, dir, 0o755)
+	err := fsys.MkdirIfMissing(p.engine.FS, dir, fsys.DataDirMode)
 	var entries []fs.DirEntry
 	if err == nil {
 		entries, err = p.engine.FS.ReadDir(dir)

@@ -206,7 +206,7 @@ func (r crashRecord) write(files fsys.FS, path string, sync bool) error {
 	if r.Replicas == 0 {
 		return errors.Join(files.Remove(path), files.SyncDir(filepath.Dir(path)))
 	}
-	f, err := files.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o644)
+	f, err := files.OpenFile(path, os.O_WRONLY|os.O_CREATE, fsys.DataFileMode)
 	if err != nil {
 		return err
 	}

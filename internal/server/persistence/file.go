@@ -42,7 +42,7 @@ func (p *Persistence) CreateRDB(dir, tempName string, incrementalSync bool) (*Fi
 
 // create opens the file under its temporary name.
 func (r *File) create() (err error) {
-	r.f, err = r.fs.OpenFile(filepath.Join(r.dir, r.tempName), os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
+	r.f, err = r.fs.OpenFile(filepath.Join(r.dir, r.tempName), os.O_RDWR|os.O_CREATE|os.O_TRUNC, fsys.DataFileMode)
 	r.syncing = fsys.NewSyncingWriter(r.f)
 	return err
 }

@@ -85,7 +85,7 @@ func (t *Tier) Open() (err error) {
 	if !filepath.IsAbs(dir) {
 		dir = filepath.Join(t.cfg.Dir(), dir)
 	}
-	if err := fsys.MkdirAll(e.FS, dir, 0o700); err != nil {
+	if err := fsys.MkdirAll(e.FS, dir, fsys.PrivateDirMode); err != nil {
 		return fmt.Errorf("creating tier-dir: %w", err)
 	}
 	if t.store, err = valuelog.Open(e.FS, dir, t.cfg.TierMaxSize); err != nil {

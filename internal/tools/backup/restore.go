@@ -17,6 +17,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/net/tunnel"
 	"vermilion/internal/protocol/layout"
@@ -162,7 +163,7 @@ func (in *invocation) withConflictList(name string, o *restore.Options, run func
 	if name == "-" || name == "" {
 		return run()
 	}
-	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, fsys.PrivateFileMode)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/tools/progress"
 )
 
@@ -92,7 +93,8 @@ func createRDB(name string) (*rdbFile, error) {
 		f, err := os.OpenFile(name, os.O_WRONLY, 0)
 		return &rdbFile{f, ""}, err
 	}
-	f, err := os.OpenFile(fmt.Sprintf("%s.%d.part", name, os.Getpid()), os.O_CREATE|os.O_WRONLY|os.O_TRUNC, 0o644)
+	temp := fmt.Sprintf("%s.%d.part", name, os.Getpid())
+	f, err := os.OpenFile(temp, os.O_CREATE|os.O_WRONLY|os.O_TRUNC, fsys.DataFileMode)
 	return &rdbFile{f, name}, err
 }
 

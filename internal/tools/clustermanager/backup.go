@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/tools/clustermanager/plan"
 )
 
@@ -35,7 +36,8 @@ func (m *Manager) backup() error {
 	}
 	path := strings.TrimSuffix(dir, "/") + "/nodes.json"
 	m.logf(plan.Info, "Saving cluster configuration to: %s\n", path)
-	if err := os.WriteFile(path, []byte("[\n"+strings.Join(nodes, ",\n")+"\n]"), 0o644); err != nil {
+	list := "[\n" + strings.Join(nodes, ",\n") + "\n]"
+	if err := os.WriteFile(path, []byte(list), fsys.DataFileMode); err != nil {
 		return failf("Could not save nodes to: %s\n[ERR] Failed to back cluster!", path)
 	}
 	if problems > 0 {

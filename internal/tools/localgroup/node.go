@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/process"
 	"vermilion/internal/tools/remote"
 )
@@ -74,10 +75,10 @@ func (g *group) start(ctx context.Context, n *node) (*exec.Cmd, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := os.MkdirAll(n.dir, 0o755); err != nil {
+	if err := os.MkdirAll(n.dir, fsys.DataDirMode); err != nil {
 		return nil, err
 	}
-	logFile, err := os.OpenFile(n.logPath(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, 0o644)
+	logFile, err := os.OpenFile(n.logPath(), os.O_WRONLY|os.O_CREATE|os.O_APPEND, fsys.DataFileMode)
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/config"
 	"vermilion/internal/protocol/slottable"
 )
@@ -92,7 +93,7 @@ func (o *options) load(args []string) error {
 				dir = filepath.Join(cmp.Or(o.dir, start), dir)
 			}
 			o.dir = dir
-			return os.MkdirAll(dir, 0o755)
+			return os.MkdirAll(dir, fsys.DataDirMode)
 		},
 	})
 	// A refusal comes first, because the other error may ask for more of what is refused.

@@ -60,7 +60,7 @@ func (d Dir) Join(name string) string { return filepath.Join(d.Path, name) }
 
 // Lock creates the directory if necessary, and keeps other processes from using it until the result is closed.
 func (d Dir) Lock() (fsys.File, error) {
-	if err := fsys.MkdirIfMissing(d.FS, d.Path, 0o700); err != nil {
+	if err := fsys.MkdirIfMissing(d.FS, d.Path, fsys.PrivateDirMode); err != nil {
 		return nil, err
 	}
 	f, err := d.FS.OpenFile(d.Path, os.O_RDONLY, 0)
@@ -175,7 +175,7 @@ func (d Dir) create() (Identity, error) {
 		Group: d.Group, ID: randomID(), Salt: randomID(), MayFound: !wasDamaged, Format: raftgroup.MinFormat,
 	}
 	for _, path := range []string{d.Path, d.Join(logDirectory)} {
-		if err := fsys.MkdirIfMissing(d.FS, path, 0o700); err != nil {
+		if err := fsys.MkdirIfMissing(d.FS, path, fsys.PrivateDirMode); err != nil {
 			return self, err
 		}
 		if err := d.FS.SyncDir(filepath.Dir(path)); err != nil {
@@ -220,7 +220,7 @@ func randomID() uint64 {
 // The writer that fill receives is a *fsys.SyncingWriter.
 func (d Dir) writeFile(name string, fill func(io.Writer) error) error {
 	temp := d.Join(name + ".tmp")
-	f, err := d.FS.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
+	f, err := d.FS.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, fsys.PrivateFileMode)
 	if err != nil {
 		return err
 	}
@@ -304,7 +304,7 @@ func (d Dir) Quarantine(hasForked bool) (string, error) {
 		prefix = forkedPrefix
 	}
 	target := d.Join(prefix + time.Now().UTC().Format(directoryTime))
-	if err := d.FS.Mkdir(target, 0o700); err != nil {
+	if err := d.FS.Mkdir(target, fsys.PrivateDirMode); err != nil {
 		return "", err
 	}
 	entries, err := d.FS.ReadDir(d.Path)

@@ -44,7 +44,7 @@ const (
 // KeepEvidence links the node's files into a new subdirectory. It returns its name, or "" if it cannot be created.
 func (d Dir) KeepEvidence(defect string) (name string, err error) {
 	name = evidencePrefix + time.Now().UTC().Format(directoryTime)
-	if err := fsys.MkdirAll(d.FS, d.Join(name), 0o700); err != nil {
+	if err := fsys.MkdirAll(d.FS, d.Join(name), fsys.PrivateDirMode); err != nil {
 		return "", err
 	}
 	return name, errors.Join(d.keepFiles(name), d.describeEvidence(name, defect))
@@ -66,7 +66,7 @@ func (d Dir) KeepDisputed(dispute uint64) (name string, err error) {
 // keepFiles puts the node's identity, snapshots and log into a subdirectory.
 func (d Dir) keepFiles(name string) error {
 	logPath := d.Join(filepath.Join(name, logDirectory))
-	if err := fsys.MkdirAll(d.FS, logPath, 0o700); err != nil {
+	if err := fsys.MkdirAll(d.FS, logPath, fsys.PrivateDirMode); err != nil {
 		return err
 	}
 	files := append(d.namesWithPrefix(snapshotPrefix), identityFile)

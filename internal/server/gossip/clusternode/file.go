@@ -118,7 +118,7 @@ func (m *Node) openFile() error {
 	m.file.fs = m.membership.engine.FS
 	path = m.file.fs.Target(path)
 	m.file.path = path
-	f, err := m.file.fs.OpenFile(path, os.O_RDWR|os.O_CREATE, 0o644)
+	f, err := m.file.fs.OpenFile(path, os.O_RDWR|os.O_CREATE, fsys.DataFileMode)
 	if err != nil {
 		return &listen.ListenError{Text: "Can't open " + name + " in order to acquire a lock: " + logfile.Strerror(err)}
 	}
@@ -213,7 +213,7 @@ func (f *nodesFile) complete(n int) {
 // replace atomically replaces nodes.conf and returns once the new file is on disk.
 func (f *nodesFile) replace(content []byte) error {
 	temp := f.path + ".new"
-	file, err := f.fs.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o644)
+	file, err := f.fs.OpenFile(temp, os.O_RDWR|os.O_CREATE|os.O_TRUNC, fsys.DataFileMode)
 	if err != nil {
 		return err
 	}

@@ -127,7 +127,7 @@ func (l *latestFile) recreate(page []byte) error {
 	content := make([]byte, 2*l.pageSize)
 	copy(content[l.pageOffset():], page)
 	temp := l.path + ".new"
-	file, err := l.fs.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	file, err := l.fs.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, fsys.DataFileMode)
 	if err != nil {
 		return err
 	}

@@ -48,7 +48,7 @@ type spool struct {
 
 func (m *Master) newSpool(dir string) (*spool, error) {
 	path := filepath.Join(dir, fmt.Sprintf("temp-spool-%d.rdb", os.Getpid()))
-	file, err := m.engine.FS.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, 0o600)
+	file, err := m.engine.FS.OpenFile(path, os.O_RDWR|os.O_CREATE|os.O_TRUNC, fsys.PrivateFileMode)
 	if err != nil {
 		return nil, err
 	}

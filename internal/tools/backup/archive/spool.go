@@ -17,6 +17,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/tools/backup/repository"
 	"vermilion/internal/tools/backup/store"
 )
@@ -64,7 +65,7 @@ func openSpool(o Options) (*spool, error) {
 		added: make(chan struct{}, 1), minInterval: o.UploadInterval,
 	}
 	s.Writer = repository.NewWriter(s.dir)
-	if err := os.MkdirAll(filepath.Join(s.path, tipsDir), 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Join(s.path, tipsDir), fsys.PrivateDirMode); err != nil {
 		return nil, err
 	}
 	entries, err := s.dir.List(context.Background())
