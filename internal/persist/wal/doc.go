@@ -28,6 +28,11 @@
 // The last segment is filled with zeros ahead of the records, because fdatasync is faster if the file's size and
 // blocks do not change. The minimum file size is the size that was durable when the record was written.
 //
+// # Versions
+//
+// The header of each segment has the version. Version 1, described above, is the only one. What the entries and the
+// snapshots hold has a number of its own, the log format; raftgroup.Format lists what each of those has added.
+//
 // # Recovery
 //
 // A record is written only when the previous one is durable. An invalid record is thus a torn write if no record

@@ -31,11 +31,15 @@ type Options struct {
 	CacheSize int
 	// Salt is a random number that clients cannot learn. It identifies a new log; an existing log keeps its own.
 	Salt uint64
+	// ReadOnly makes Open leave the files exactly as they are, and Save fail.
+	ReadOnly bool
 }
 
 // ErrSyncFailed means that an fsync has failed. The log then refuses all further updates, because the operating system
 // may have dropped the data while reporting success for the next fsync.
 var ErrSyncFailed = errors.New("the write-ahead log could not be synced")
+
+var errReadOnly = errors.New("the write-ahead log is open only for reading")
 
 // A CorruptionError reports damage that a crash cannot have caused.
 type CorruptionError struct {
@@ -93,6 +97,9 @@ func Open(files fsys.FS, dir string, o Options) (*Log, error) {
 			origin:     origin{segment: 1},
 			cacheLimit: cmp.Or(max(o.CacheSize, 0), defaultCacheSize),
 		},
+	}
+	if o.ReadOnly {
+		l.failure = errReadOnly
 	}
 	if err := l.load(); err != nil {
 		_ = l.Close()

@@ -60,6 +60,9 @@ func (l *Log) load() error {
 	if l.origin != start || l.snapshotIndex() < start.index || l.snapshotIndex() > l.lastIndex() {
 		return corrupt(tail.path, tail.end, "entries are missing")
 	}
+	if errors.Is(l.failure, errReadOnly) {
+		return nil
+	}
 	return l.resume(tail)
 }
 
