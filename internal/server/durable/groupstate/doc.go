@@ -14,7 +14,8 @@
 //
 // The group is the only source of truth. A node's files provide the initial state, which counts only if that node
 // founds the group, because the founder's first snapshot replaces the state of all nodes. After that, files change the
-// group only through a Request, which takes an operator's command.
+// group only through a Request, which takes an operator's command. A group that was founded before it
+// could share users and settings gets those of its next leader instead.
 //
 // The groups of a cluster also exchange their users; see user_versions.go.
 package groupstate

@@ -49,16 +49,29 @@ func (s *settings) Apply(record []byte) error {
 	if err := decode(record, change.decode); err != nil {
 		return err
 	}
+	isFirst := len(s.group) == 0
 	maps.Copy(s.group, change)
+	if isFirst {
+		change = s.effective()
+	}
 	s.install(change)
 	return nil
 }
 
 // Snapshot implements Kind.
-func (s *settings) Snapshot() []byte { return s.group.encode(nil) }
+func (s *settings) Snapshot() []byte {
+	if len(s.group) == 0 {
+		return nil
+	}
+	return s.group.encode(nil)
+}
 
 // Restore implements Kind.
 func (s *settings) Restore(snapshot []byte) error {
+	if len(snapshot) == 0 { // the server keeps its settings until State.Establish
+		s.group = parameters{}
+		return nil
+	}
 	var restored parameters
 	if err := decode(snapshot, restored.decode); err != nil {
 		return err

@@ -2,6 +2,7 @@ package groupstate
 
 import (
 	"context"
+	"errors"
 
 	"github.com/zeebo/xxh3"
 
@@ -78,6 +79,24 @@ func (st *State) Start() {
 	}
 	st.engine.LeaveSettingsToGroup()
 	st.Registry.Start()
+}
+
+// Establish proposes the users and settings of a new leader if the group has none, because it is older than they are.
+// It reports whether it has. w must hold the gate exclusively.
+func (st *State) Establish(w *keyspace.Worker) bool {
+	if st.users.exist() {
+		return false
+	}
+	own, settings := accessOf(st.engine.Users, st.engine.Cfg.Requirepass), settingsOf(st.engine.Cfg)
+	w.BeginUnit()
+	err := errors.Join(st.proposers.users.Propose(w, own.encode(nil)),
+		st.proposers.settings.Propose(w, settings.encode(nil)))
+	if err != nil {
+		panic("BUG: groupstate: the leader rejects its own record: " + err.Error())
+	}
+	w.EndUnit()
+	w.Commit()
+	return true
 }
 
 // InitialUsersSum returns a checksum of the users that Init has found. Any goroutine may call it.

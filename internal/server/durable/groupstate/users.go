@@ -74,19 +74,32 @@ func (u *users) Apply(record []byte) error {
 }
 
 // Snapshot implements Kind.
-func (u *users) Snapshot() []byte { return u.group.encode(nil) }
+func (u *users) Snapshot() []byte {
+	if !u.exist() {
+		return nil
+	}
+	return u.group.encode(nil)
+}
+
+// exist reports whether the group has users; see State.Establish.
+func (u *users) exist() bool { return len(u.group.users) != 0 }
 
 // Restore implements Kind.
 func (u *users) Restore(snapshot []byte) error {
 	restored := userVersion{history: u.node.History()}
-	if err := decode(snapshot, restored.decode); err != nil {
+	if len(snapshot) == 0 {
+		restored.access = access{users: definitions{}, roles: definitions{}}
+	} else if err := decode(snapshot, restored.decode); err != nil {
 		return err
 	}
 	u.group = restored
-	if u.isReplaying() {
+	switch {
+	case u.isReplaying():
 		u.enforce(fromCheckpoint, u.checkpoint.Load().access)
-	} else {
+	case u.exist():
 		u.enforce(fromLog, u.group.access)
+	default: // the server keeps its users until the first record replaces them
+		u.enforced = fromFiles
 	}
 	u.unsaved.Store(u.enforced == fromLog)
 	return nil
