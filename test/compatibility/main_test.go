@@ -38,6 +38,8 @@ var fixtures = []fixture{
 	{"backup", writeBackup, checkBackup},
 	{"encrypted-backup", writeEncryptedBackup, checkEncryptedBackup},
 	{"group", writeGroup, checkGroup},
+	{"killed-group", writeKilledGroup, checkKilledGroup},
+	{"raised-group", writeRaisedGroup, checkRaisedGroup},
 	{"durable-cluster", writeDurableCluster, checkDurableCluster},
 	{"configuration", writeConfiguration, checkConfiguration},
 	{"parameters", writeParameters, checkParameters},

@@ -36,6 +36,11 @@ func storedDir(dir string, g *grouptest.Group, node int) string {
 
 func storeGroup(t *testing.T, g *grouptest.Group, dir string) {
 	g.AwaitSameDigest(t)
+	copyGroup(t, g, dir)
+}
+
+// copyGroup kills the nodes, and copies their files into a fixture.
+func copyGroup(t *testing.T, g *grouptest.Group, dir string) {
 	for _, n := range g.Nodes {
 		n.Kill(t)
 	}
@@ -46,16 +51,21 @@ func storeGroup(t *testing.T, g *grouptest.Group, dir string) {
 
 // loadGroup starts the stored nodes on free ports, as when an operator moves a group to new addresses.
 func loadGroup(t *testing.T, g *grouptest.Group, dir string) {
-	for i, n := range g.Nodes {
-		must(t, os.Rename(storedDir(dir, g, i), filepath.Join(n.Dir, "raft")))
-		n.Start(t)
+	for i := range g.Nodes {
+		loadNode(t, g, dir, i)
 	}
+}
+
+func loadNode(t *testing.T, g *grouptest.Group, dir string, i int) {
+	must(t, os.Rename(storedDir(dir, g, i), filepath.Join(g.Nodes[i].Dir, "raft")))
+	g.Nodes[i].Start(t)
 }
 
 // checkNodes expects each node to have read its own files. One that cannot sets them aside and copies the leader's
 // data, which a client would not notice.
 func checkNodes(t *testing.T, g *grouptest.Group) {
 	g.AwaitSameDigest(t)
+	must(t, g.Verify())
 	for _, n := range g.Nodes {
 		for _, pattern := range []string{"damaged-*", "evidence-*"} {
 			if found, err := filepath.Glob(filepath.Join(n.Dir, "raft", pattern)); err != nil || len(found) > 0 {

@@ -31,6 +31,9 @@ var withoutRunbook = []string{
 
 	// redis-migrate does not run in the simulated world. See test/migrate.
 	operations + "From a running server",
+
+	// It needs the files of earlier programs. See test/compatibility.
+	operations + "Convert a group from log format 1, 2 or 3",
 }
 
 // readSections returns the text of each section about groups and shards, with single spaces between its words.

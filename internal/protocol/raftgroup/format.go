@@ -10,8 +10,19 @@ import (
 
 // The formats of the log. A server that adds to what a leader may log must add a format, and use the additions only
 // once State.Format allows them. The leader raises the format as soon as all nodes support a newer one.
+//
+//	1  Entries are ranges of the replication stream. Users, settings and scripts belong to each node.
+//	2  Adds the group's users, settings and scripts, and the digests that compare the nodes' data. In the log,
+//	   they are arguments of PING commands, and in a snapshot, auxiliary fields.
+//	3  Adds a key for each node. The log is as in format 2.
+//	4  Entries consist of records, so that messages are no part of the stream. A snapshot has one part for each
+//	   kind of state: users, settings, scripts, cached scripts, slots, versions of the users, and rulings.
+//	   Labels, the values for a rewind and typed notes came later under the same number, and a log may lack them.
+//	   The releases that do not know them have an older version of the bus, and so cannot join a group that does.
+//
+// Package raftconvert converts formats 1 to 3. The files that hold the log have their own version; see package wal.
 const (
-	// MinFormat is the oldest format that this server can apply. No release has used a lower one.
+	// MinFormat is the oldest format that this server can apply.
 	MinFormat = 4
 	// Format is the newest format that this server can apply.
 	Format = 4

@@ -10,6 +10,7 @@
 //	     ├── raftrewind                                  undoing the lost writes of a deposed leader
 //	     ├── discovery, leaderproxy <── clients          finding the leader, or being relayed to it
 //	     ├── raftdir ─────────────> the disk             the node's identity, log and snapshots
+//	     ├── raftconvert                                 converting a directory of an old log format
 //	     └── raftbus ─────────────> the other nodes      the connections between nodes
 //	            └── nodeauth                             how their two ends authenticate
 //

@@ -25,9 +25,11 @@ const (
 )
 
 const (
-	// MaxEntrySize is the size in bytes of the largest log entry that the bus carries.
-	MaxEntrySize    = 1 << 20
-	maxMessageFrame = 4 * MaxEntrySize
+	// MaxEntrySize is the size in bytes of the largest log entry that a leader writes.
+	MaxEntrySize = 1 << 20
+	// MaxConvertedEntrySize is the same for an entry of an old log format, whose conversion cannot split it.
+	MaxConvertedEntrySize = 32 << 20
+	maxMessageFrame       = MaxConvertedEntrySize + 4*MaxEntrySize
 )
 
 // keepAlive is a message without content. Its frame is empty.

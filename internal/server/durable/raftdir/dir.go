@@ -79,7 +79,7 @@ func (d Dir) Lock() (fsys.File, error) {
 
 // Open returns the node's identity and log. It creates them if the directory is new.
 func (d Dir) Open() (self Identity, log *wal.Log, err error) {
-	self, err = d.readIdentity()
+	self, err = d.ReadIdentity()
 	if errors.Is(err, fs.ErrNotExist) {
 		self, err = d.create()
 	}
@@ -112,11 +112,15 @@ func (d Dir) openLog(self Identity) (*wal.Log, error) {
 // operator can thus correct a mistyped raft-group.
 func (d Dir) changeGroup(self Identity) (Identity, error) {
 	if !d.hasUnusedLog(self) {
-		return self, fmt.Errorf("%s belongs to the Raft group '%s', but raft-group is '%s'",
-			d.Path, self.Group, d.Group)
+		return self, d.OtherGroupError(self)
 	}
 	self.Group = d.Group
 	return self, d.WriteIdentity(self)
+}
+
+// OtherGroupError returns the error for an identity whose group is not raft-group.
+func (d Dir) OtherGroupError(self Identity) error {
+	return fmt.Errorf("%s belongs to the Raft group '%s', but raft-group is '%s'", d.Path, self.Group, d.Group)
 }
 
 // hasUnusedLog reports whether the log is intact and has never seen a term. It then has no entries either.
@@ -130,7 +134,8 @@ func (d Dir) hasUnusedLog(self Identity) bool {
 	return err == nil && log.Size() != 0 && state.GetTerm() == 0
 }
 
-func (d Dir) readIdentity() (self Identity, err error) {
+// ReadIdentity returns the node's identity, whatever its format.
+func (d Dir) ReadIdentity() (self Identity, err error) {
 	f, err := d.FS.OpenFile(d.Join(identityFile), os.O_RDONLY, 0)
 	if err != nil {
 		return self, err
@@ -149,19 +154,14 @@ func (d Dir) readIdentity() (self Identity, err error) {
 // CheckFormat returns an error if the directory is in a format that this server does not support. It only reads, and
 // should come before any other use of the directory. All other faults are left to Open.
 func (d Dir) CheckFormat() error {
-	if self, err := d.readIdentity(); err == nil {
+	if self, err := d.ReadIdentity(); err == nil {
 		return d.checkFormatOf(self)
 	}
 	return nil
 }
 
 func (d Dir) checkFormatOf(self Identity) error {
-	switch {
-	case self.Format < raftgroup.MinFormat:
-		return fmt.Errorf("%s was written by an earlier build, whose log format this server cannot read, and has "+
-			"been left unchanged. To keep the data, run SAVE on the leader with that build, move raft-dir away on "+
-			"all nodes, and found a new group from the RDB file", d.Path)
-	case self.Format > raftgroup.Format:
+	if self.Format < raftgroup.MinFormat || self.Format > raftgroup.Format {
 		return fmt.Errorf("%s has log format %d, but this server supports only %d",
 			d.Path, self.Format, raftgroup.Format)
 	}
@@ -279,8 +279,10 @@ func (d Dir) CheckPresent() error {
 const (
 	damagedPrefix = "damaged-"
 	forkedPrefix  = damagedPrefix + "fork-"
-	directoryTime = "20060102T150405.000" // the layout of the time in the name of a subdirectory
 )
+
+// DirectoryTime is the layout of the time in the name of a subdirectory.
+const DirectoryTime = "20060102T150405.000"
 
 // namesWithPrefix returns the sorted names in the directory that begin with a prefix.
 func (d Dir) namesWithPrefix(prefix string) (names []string) {
@@ -303,7 +305,7 @@ func (d Dir) Quarantine(hasForked bool) (string, error) {
 	if hasForked {
 		prefix = forkedPrefix
 	}
-	target := d.Join(prefix + time.Now().UTC().Format(directoryTime))
+	target := d.Join(prefix + time.Now().UTC().Format(DirectoryTime))
 	if err := d.FS.Mkdir(target, fsys.PrivateDirMode); err != nil {
 		return "", err
 	}

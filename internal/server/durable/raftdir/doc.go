@@ -11,6 +11,8 @@
 //	crashed-at-OFFSET    the process has crashed on the command at that replication offset
 //	damaged-TIME/        the identity, log and snapshots of a node that has found them damaged
 //	damaged-fork-TIME/   the same, if the log has committed entries that the leader lacks
+//	converting/          the files of a conversion from an old log format that is in progress; see package raftconvert
+//	original-TIME/       the node's files as they were before that conversion
 //
 // Files that have lost data yield a DamageError. The node moves them aside and rejoins under a new ID, because it may
 // have forgotten a vote. Files of another group or in an unsupported format are not damaged: they are refused, and stay

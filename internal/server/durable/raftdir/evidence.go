@@ -43,7 +43,7 @@ const (
 
 // KeepEvidence links the node's files into a new subdirectory. It returns its name, or "" if it cannot be created.
 func (d Dir) KeepEvidence(defect string) (name string, err error) {
-	name = evidencePrefix + time.Now().UTC().Format(directoryTime)
+	name = evidencePrefix + time.Now().UTC().Format(DirectoryTime)
 	if err := fsys.MkdirAll(d.FS, d.Join(name), fsys.PrivateDirMode); err != nil {
 		return "", err
 	}
@@ -79,7 +79,7 @@ func (d Dir) keepFiles(name string) error {
 		target := filepath.Join(name, file)
 		// A link to the last segment would also get the record that replaces the log.
 		if i == len(files)-1 || d.FS.Link(d.Join(file), d.Join(target)) != nil {
-			err = errors.Join(err, d.copyFile(file, target))
+			err = errors.Join(err, d.CopyFile(file, target))
 		}
 	}
 	return errors.Join(err, d.FS.SyncDir(logPath))
@@ -120,7 +120,8 @@ func (d Dir) PruneEvidence(latest string) (err error) {
 	return err
 }
 
-func (d Dir) copyFile(from, to string) error {
+// CopyFile copies a file within the directory. If the copy is in a subdirectory, the caller has to sync that.
+func (d Dir) CopyFile(from, to string) error {
 	source, err := d.FS.OpenFile(d.Join(from), os.O_RDONLY, 0)
 	if err != nil {
 		return err

@@ -18,6 +18,7 @@ import (
 	"vermilion/internal/server/durable/groupstate"
 	"vermilion/internal/server/durable/leaderproxy"
 	"vermilion/internal/server/durable/raftbus"
+	"vermilion/internal/server/durable/raftconvert"
 	"vermilion/internal/server/durable/raftdir"
 	"vermilion/internal/server/durable/raftrewind"
 	"vermilion/internal/server/durable/raftverify"
@@ -193,9 +194,12 @@ func (g *Group) DurableLog() engine.DurableLog { return &g.leaderLog }
 func (g *Group) Committer() changelog.Committer { return &g.leaderLog }
 
 // Listen opens the bus port. It must be called after the users have been loaded, and before any client can connect.
-// path is raft-dir.
+// path is raft-dir, which Listen converts if it has an old format.
 func (g *Group) Listen(path string) error {
 	g.dir = raftdir.Dir{FS: g.engine.FS, Path: path, Group: g.cfg.RaftGroup}
+	if err := raftconvert.Convert(g.dir, g.log); err != nil {
+		return err
+	}
 	if err := g.dir.CheckFormat(); err != nil {
 		return err
 	}
