@@ -8,6 +8,8 @@ import (
 	"io"
 	"strconv"
 	"strings"
+
+	"vermilion/internal/base/formats"
 )
 
 // defaultMaxBuffered is the default for ReadOptions.MaxBuffered.
@@ -354,6 +356,10 @@ func (r *Reader) auxField() error {
 		r.serverVersion = "Redis " + string(r.aux)
 	case "valkey-ver":
 		r.serverVersion = "Valkey " + string(r.aux)
+	case formats.Label:
+		if newer := formats.RDB.Check(string(r.aux)); newer != nil && err == nil {
+			return r.dec.src.failText(ReasonVersion, fmt.Sprintf("%d: %v", r.version, newer))
+		}
 	}
 	return err
 }

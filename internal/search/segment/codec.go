@@ -29,7 +29,8 @@ import (
 // arrays: one with its length, base and unused bits, and one with its words.
 
 // formatVersion must be incremented when the format changes, and whenever analysis would produce different postings for
-// some document. TestPersistedFormatIsStable detects many such changes.
+// some document. TestPersistedFormatIsStable detects many such changes. Segments of any other version are rebuilt from
+// the keys, so none needs a conversion. Version 3 added the doc values.
 const formatVersion = 3
 
 // schemaSignature encodes the schema settings that affect a document's postings. Persisted segments with a different

@@ -1,11 +1,27 @@
 package sentinelserver
 
 import (
+	"strings"
+
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/formats"
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/command"
 	"vermilion/internal/net/resp"
 )
+
+// checkFormat returns an error if a newer version has written the configuration file.
+func (s *Sentinel) checkFormat() error {
+	text, _ := s.cfg.Text() // checkFile reports a file that cannot be opened
+	for line := range strings.Lines(text) {
+		if version, ok := strings.CutPrefix(line, "# "+formats.Label+" "); ok {
+			if err := formats.Sentinel.Check(strings.TrimSpace(version)); err != nil {
+				return fileError("Sentinel config file " + s.cfg.ConfigFile + ": " + err.Error() + ". Exiting...")
+			}
+		}
+	}
+	return nil
+}
 
 // Save implements sentinel.Env. It rewrites the configuration file with the Sentinel's current state. The event loop
 // only computes the new content, and background goroutines read and write the file, because blocking the event loop on

@@ -42,6 +42,9 @@ func New(cfg *config.Config, log *logfile.Logger, net network.Network) (*Sentine
 	s.replaceFile = func(text string) error { return cfg.ReplaceFile(cfg.ConfigFile, text) }
 	s.state = sentinel.New(s, rand.New(rand.NewPCG(rand.Uint64(), rand.Uint64())), now())
 	s.state.Port, s.state.Password = cfg.PeerPort(), cfg.Requirepass
+	if err := s.checkFormat(); err != nil {
+		return nil, err
+	}
 	if err := s.state.Load(cfg.Directives); err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"vermilion/internal/base/crc"
+	"vermilion/internal/base/formats"
 )
 
 // checkpoint records the progress of a migration. It is stored in the target and updated in the same transaction as the
@@ -51,6 +52,23 @@ func parseCheckpoint(text string) (p checkpoint, ok bool) {
 	_, err := fmt.Sscanf(text, checkpointFormat, &p.Owner, &p.Copy, &p.ID, &p.Offset, &p.DB, &p.Copied, &p.Importing,
 		&p.Empty, &p.Target, &p.Released, &p.Evicted, &p.Problems, &p.Seq)
 	return p, err == nil
+}
+
+// loadCheckpoint returns the checkpoint that an earlier run has left for a stream. known is false if there is none.
+func (s *stream) loadCheckpoint() (p checkpoint, known bool, err error) {
+	key := s.state.checkpoint()
+	v, err := s.target.run(0, key, "GET", key)
+	if err != nil {
+		return p, false, err
+	}
+	first, _, _ := strings.Cut(v.Str, " ")
+	if version, ok := strings.CutPrefix(first, "v"); ok {
+		if err := formats.Checkpoint.Check(version); err != nil {
+			return p, false, fmt.Errorf("the key %q in the target: %w", key, err)
+		}
+	}
+	p, known = parseCheckpoint(v.Str)
+	return p, known, nil
 }
 
 // parseSeq returns the sequence number of a global or per-slot checkpoint, or -1 if text has none.

@@ -226,12 +226,11 @@ func (s *stream) close() {
 func (m *migration) resume() (ok bool, err error) {
 	ok = true
 	for _, s := range m.streams {
-		v, err := s.target.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
+		p, known, err := s.loadCheckpoint()
 		if err != nil {
 			return false, err
 		}
-		known := false
-		s.checkpoint, known = parseCheckpoint(v.Str)
+		s.checkpoint = p
 		s.checkpoint.Owner = m.owner
 		if known {
 			if _, err := s.target.run(0, s.state.checkpoint(), "SET", s.state.checkpoint(),

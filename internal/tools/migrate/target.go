@@ -253,8 +253,7 @@ func (m *migration) resumeCleanup() error {
 // earlierCheckpoint returns the checkpoint that an earlier run has left for the only stream, or the zero value. If that
 // run has released the target, it returns the error of resumeCleanup.
 func (m *migration) earlierCheckpoint(s *stream) (checkpoint, error) {
-	v, err := s.target.run(0, s.state.checkpoint(), "GET", s.state.checkpoint())
-	p, known := parseCheckpoint(v.Str)
+	p, known, err := s.loadCheckpoint()
 	if err != nil || !known {
 		return checkpoint{}, err
 	}
