@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"vermilion/internal/base/formats"
 	"vermilion/internal/protocol/layout"
 )
 
@@ -222,9 +223,15 @@ func (s *State) loadVars(words []string) error {
 	if len(words)%2 == 0 {
 		return errors.New("a variable without a value")
 	}
-	for i := 1; i < len(words); i += 2 {
+	words, err := s.upgradeVars(words[1:])
+	if err != nil {
+		return err
+	}
+	for i := 0; i < len(words); i += 2 {
 		n, err := strconv.ParseUint(words[i+1], 10, 64)
 		switch state := slices.Index(stateVars[:], words[i]); {
+		case words[i] == formats.Label:
+			err = formats.Nodes.Check(words[i+1])
 		case state >= 0:
 			err = s.states.loadVar(slotState(state), words[i+1])
 		case words[i] == "formerLineage":
