@@ -221,6 +221,7 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 	delay.Refresh()
 	var lineage changelog.LineageReader
 	defer func() { state.Stream.lineage = lineage.Lineage() }()
+	upgrader := annotationUpgrader{next: lineage.Annotation}
 	return set.Load(&aof.Handler{
 		Start: func(total int64) { state.Total.Store(total) },
 		File: func(string) {
@@ -236,6 +237,9 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 			return size, err
 		},
 		Command: func(args [][]byte) error {
+			if upgrader.err != nil {
+				return upgrader.err
+			}
 			if delay.On() {
 				delay.Sleep(func() {})
 			}
@@ -243,7 +247,7 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 			lineage.Command(args, r.multi)
 			return err
 		},
-		Annotation: lineage.Annotation,
+		Annotation: upgrader.annotation,
 		Progress:   func(n int64) { state.Loaded.Add(n) },
 		Now:        time.Now,
 

@@ -4,13 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/formats"
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/simtime"
 	"vermilion/internal/config"
@@ -23,6 +23,8 @@ import (
 //
 // It is a small file next to the RDB file, which exists while the server is a master with replicas.
 type crashRecord struct {
+	Version int // of formats.CrashRecord
+
 	Replicas int    // the largest number of replicas that it had at once under ServedID
 	ServedID string // its replication ID
 	Stopped  bool   // it has been shut down
@@ -62,7 +64,7 @@ func (p *Persistence) ReadCrashRecord() {
 	f, err := p.engine.FS.OpenFile(c.path, os.O_RDONLY, 0)
 	if err == nil {
 		defer f.Close() //nolint:errcheck // the file is only read
-		err = json.NewDecoder(io.LimitReader(f, crashRecordSize)).Decode(&c.found)
+		c.found, err = p.decodeCrashRecord(f)
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		c.found = crashRecord{}
@@ -210,7 +212,7 @@ func (r crashRecord) write(files fsys.FS, path string, sync bool) error {
 	if err != nil {
 		return err
 	}
-	r.Born = files.BirthTime(path)
+	r.Version, r.Born = formats.CrashRecord.Version, files.BirthTime(path)
 	text, _ := json.Marshal(r) // cannot fail
 	_, err = f.Write(append(text, bytes.Repeat([]byte{' '}, crashRecordSize-len(text))...))
 	if err == nil && sync {
