@@ -69,6 +69,9 @@ func openSpool(o Options) (*spool, error) {
 		return nil, err
 	}
 	entries, err := s.dir.List(context.Background())
+	if err := repository.CheckFormat(entries); err != nil {
+		return nil, fmt.Errorf("the spool %s: %w", s.path, err)
+	}
 	for _, e := range entries {
 		if object, ok := repository.ParseName(e.Name); ok {
 			object.Size = e.Size

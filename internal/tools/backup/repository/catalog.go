@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"vermilion/internal/base/formats"
+	"vermilion/internal/tools/backup/store"
 )
 
 // A Catalog is an immutable listing of a repository.
@@ -38,31 +41,37 @@ func (r *Repository) Catalog(ctx context.Context) (*Catalog, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list the repository: %w", err)
 	}
+	if err := CheckFormat(entries); err != nil {
+		return nil, err
+	}
 	objects := make([]Object, 0, len(entries))
-	var configName, unreadable string
+	var configName string
 	for _, e := range entries {
-		o, ok := ParseName(e.Name)
-		version, _, _ := strings.Cut(e.Name, "/")
-		switch {
-		case ok:
+		if o, ok := ParseName(e.Name); ok {
 			o.Size = e.Size
 			objects = append(objects, o)
-		case configPattern.MatchString(e.Name):
+		} else if configPattern.MatchString(e.Name) {
 			configName = max(configName, e.Name)
-		case !namePattern.MatchString(e.Name):
-		case version != formatDir:
-			return nil, fmt.Errorf("the repository has format %s, and this program knows only %s", version, formatDir)
-		default:
-			unreadable = e.Name
 		}
-	}
-	if unreadable != "" && len(objects) == 0 {
-		return nil, fmt.Errorf("%s was written by an unreleased build, whose format this program cannot read",
-			unreadable)
 	}
 	c := r.newCatalog(objects)
 	c.configName = configName
 	return c, nil
+}
+
+// CheckFormat returns an error if the listing of a repository or a spool has objects of another version of the format.
+func CheckFormat(entries []store.Entry) error {
+	for _, e := range entries {
+		if version, _, _ := strings.Cut(e.Name, "/"); version != formatDir && namePattern.MatchString(e.Name) {
+			if err := formats.Backup.Check(version[len("v"):]); err != nil {
+				return fmt.Errorf("the objects in %s were %w", version, err)
+			}
+		}
+	}
+	if needsConversion(entries) {
+		return errNeedsConversion
+	}
+	return nil
 }
 
 func (r *Repository) newCatalog(objects []Object) *Catalog {

@@ -108,15 +108,7 @@ func (f *frameReader) next() error {
 	} else if err != nil && err != io.EOF {
 		return err
 	}
-	magic, err := f.take(len(frameMagic))
-	if err != nil {
-		return err
-	}
-	if string(magic) != frameMagic {
-		return damaged("no frame starts where one should")
-	}
-	f.crc = 0
-	text, err := f.block()
+	text, err := f.begin()
 	if err != nil {
 		return err
 	}
@@ -131,6 +123,19 @@ func (f *frameReader) next() error {
 	f.frame = frame
 	f.err = nil
 	return nil
+}
+
+// begin reads the start of a frame, and returns the text of its header.
+func (f *frameReader) begin() ([]byte, error) {
+	magic, err := f.take(len(frameMagic))
+	if err != nil {
+		return nil, err
+	}
+	if string(magic) != frameMagic {
+		return nil, damaged("no frame starts where one should")
+	}
+	f.crc = 0
+	return f.block()
 }
 
 // fits reports whether frame can be the next one.

@@ -6,10 +6,12 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"vermilion/internal/base/formats"
 )
 
 // formatDir is the directory of all objects. It holds the version of the format.
-const formatDir = "v1"
+var formatDir = fmt.Sprint("v", formats.Backup.Version)
 
 // Single is the name of the only shard of a source that is not a cluster. When a Raft group becomes a cluster, its
 // timeline goes on under another name. A timeline therefore belongs to the shard that its last object names.
