@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -55,15 +54,41 @@ func writeParameters(t *testing.T, _ release, dir string) {
 	must(t, os.WriteFile(filepath.Join(dir, "names"), []byte(names.String()), 0o600))
 }
 
-// deletedParameters are those for which CHANGELOG.md has the upgrade step to remove them from the configuration.
-var deletedParameters = []string{
-	"repl-rollback-timeout", "repl-rollback-replicas", "repl-kept-copies", "maxmemory-shrink-protection",
-	"cluster-slot-migration-eviction",
+// deletedParameters are those for which CHANGELOG.md has the upgrade step to remove them from the configuration. Each has
+// a value that was not its default.
+var deletedParameters = map[string]string{
+	"repl-rollback-timeout": "77", "repl-rollback-replicas": "2", "repl-kept-copies": "7",
+	"maxmemory-shrink-protection": "yes", "cluster-slot-migration-eviction": "no",
+}
+
+// writeDeletedParameters needs a server that still has them.
+func writeDeletedParameters(t *testing.T, r release, dir string) {
+	var options []string
+	for name, value := range deletedParameters {
+		options = append(options, "--"+name, value)
+	}
+	createConfiguration(t, filepath.Join(dir, "redis.conf"), "")
+	c := startConfigured(t, dir, "redis.conf", options...)
+	r.write(t, c, snapshotPart, settingsScript)
+	r.write(t, c, logPart, settingsScript)
+	c.Must(t, "CONFIG", "REWRITE")
+}
+
+func checkDeletedParameters(t *testing.T, r release, dir string) {
+	file := filepath.Join(dir, "redis.conf")
+	text := read(t, file)
+	for name, value := range deletedParameters {
+		line := name + " " + value + "\n"
+		wantParts(t, text, line)
+		text = strings.Replace(text, line, "", 1)
+	}
+	must(t, os.WriteFile(file, []byte(text), 0o600))
+	checkConfiguration(t, r, dir)
 }
 
 func checkParameters(t *testing.T, _ release, dir string) {
 	for name := range strings.FieldsSeq(read(t, filepath.Join(dir, "names"))) {
-		if config.Lookup(name) == nil && !slices.Contains(deletedParameters, name) {
+		if config.Lookup(name) == nil && deletedParameters[name] == "" {
 			t.Errorf("the parameter %s is no longer accepted", name)
 		}
 	}

@@ -15,7 +15,8 @@
 //
 //	go test -C test ./compatibility -run TestFixtures -generate DIRECTORY
 //
-// A narrower -run writes only some fixtures. VERMILION_SERVER and VERMILION_TOOLS select the programs of another commit.
+// A narrower -run writes only some fixtures; leave out deleted-parameters with -skip. VERMILION_SERVER and
+// VERMILION_TOOLS select the programs of another commit.
 //
 // A file in testdata never changes: if one fails to load, fix the program. The generator appends its checksum to
 // testdata/SHA256SUMS, and the tests fail if a file differs from that list, or if the list loses a line.

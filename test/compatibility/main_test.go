@@ -35,6 +35,12 @@ var fixtures = []fixture{
 	{"index-segment", writeSegment, checkSegment},
 	{"aof", writeAOF("yes"), checkAOF},
 	{"aof-without-preamble", writeAOF("no"), checkAOF},
+	{"compression-note", writeCompressionNote, checkCompressionNote},
+	{"crashed-master", writeCrashedMaster, checkCrashedMaster},
+	{"replicated-aof", writeReplicatedAOF, checkReplicatedAOF},
+	{"restarted-backup", writeRestartedBackup, checkRestartedBackup},
+	{"cluster-backup", writeClusterBackup(false), checkClusterBackup},
+	{"interrupted-cluster-backup", writeClusterBackup(true), checkClusterBackup},
 	{"backup", writeBackup, checkBackup},
 	{"encrypted-backup", writeEncryptedBackup, checkEncryptedBackup},
 	{"group", writeGroup, checkGroup},
@@ -44,6 +50,8 @@ var fixtures = []fixture{
 	{"configuration", writeConfiguration, checkConfiguration},
 	{"parameters", writeParameters, checkParameters},
 	{"cluster", writeCluster, checkCluster},
+	{"moved-slot", writeMovedSlot, checkMovedSlot},
+	{"deleted-parameters", writeDeletedParameters, checkDeletedParameters},
 	{"sentinel", writeSentinel, checkSentinel},
 }
 

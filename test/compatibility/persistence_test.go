@@ -4,13 +4,9 @@ import (
 	"net/url"
 	"os"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
-
-	"filippo.io/age"
 
 	"vermilion/test/oracle"
 )
@@ -133,76 +129,15 @@ func checkAOF(t *testing.T, r release, dir string) {
 	checkLoaded(t, r, start(t, dir, "--appendonly", "yes", "--aof-load-truncated", "no"))
 }
 
-// The contents of a backup's fixture.
-const (
-	repositoryDir = "repository"
-	identityFile  = "identity"
-)
-
-// backupHost leads to this machine. With a loopback address, the repository would record the machine's name.
-const backupHost = "0.0.0.0"
-
-func writeBackup(t *testing.T, r release, dir string) { record(t, r, dir) }
-
-func checkBackup(t *testing.T, r release, dir string) { restore(t, r, dir) }
-
-func writeEncryptedBackup(t *testing.T, r release, dir string) {
-	identity, err := age.GenerateX25519Identity() //nolint:staticcheck // users have such keys
-	must(t, err)
-	must(t, os.WriteFile(filepath.Join(dir, identityFile), []byte(identity.String()+"\n"), 0o600))
-	record(t, r, dir, "--recipient", identity.Recipient().String())
+// writeCompressionNote writes an AOF in which only a note among the commands says that compression is on.
+func writeCompressionNote(t *testing.T, _ release, dir string) {
+	c := start(t, dir, "--appendonly", "yes")
+	send(t, c, "CONFIG SET value-compression yes")
+	send(t, c, "SET key value")
 }
 
-func checkEncryptedBackup(t *testing.T, r release, dir string) {
-	restore(t, r, dir, "--identity", filepath.Join(dir, identityFile))
-}
-
-var logPosition = regexp.MustCompile(`[0-9a-f]{40}:(\d+)`)
-
-// record writes a repository with a base, and a log that ends with FLUSHALL.
-func record(t *testing.T, r release, dir string, options ...string) {
-	c := startSource(t, r, t.TempDir(), "--repl-diskless-sync-delay", "0")
-	address := backupHost + ":" + c.Info(t, "tcp_port")
-	path := filepath.Join(dir, repositoryDir)
-	args := append([]string{"run", address, path, "--spool", t.TempDir(), "--verify-interval", "0"}, options...)
-	kill := oracle.Background(t, oracle.ToolCommand(t, "redis-backup", args...))
-	awaitStored(t, path, 0)
-	r.write(t, c, logPart, dataScript)
-	c.Must(t, "FLUSHALL")
-	awaitStored(t, path, c.InfoInt(t, "master_repl_offset"))
-	kill()
-}
-
-// awaitStored waits until a repository can be restored up to an offset.
-func awaitStored(t *testing.T, path string, offset int64) {
-	t.Helper()
-	oracle.Eventually(t, "the backup has caught up", func() bool {
-		list, _ := oracle.ToolCommand(t, "redis-backup", "list", path).Output() // fails while the repository is empty
-		return slices.ContainsFunc(logPosition.FindAllStringSubmatch(string(list), -1), func(match []string) bool {
-			stored, err := strconv.ParseInt(match[1], 10, 64)
-			return err == nil && stored >= offset
-		})
-	})
-}
-
-// restore undoes the FLUSHALL of record.
-func restore(t *testing.T, r release, dir string, options ...string) {
-	run := func(args ...string) string {
-		return runBackup(t, slices.Concat(args, options, []string{filepath.Join(dir, repositoryDir)})...)
-	}
-	server := oracle.Ours(t).Path
-	run("verify", "--max-age", "0", "--server", server)
-	position := logPosition.FindString(run("log", "--command", "flushall"))
-	run("restore", "--before", position, "--output", filepath.Join(dir, "dump.rdb"), "--server", server)
-	checkLoaded(t, r, start(t, dir))
-	wantParts(t, runBackup(t, "configure", filepath.Join(dir, repositoryDir)), backupHost)
-}
-
-func runBackup(t *testing.T, args ...string) string {
-	t.Helper()
-	output, err := oracle.ToolCommand(t, "redis-backup", args...).CombinedOutput()
-	if err != nil {
-		t.Fatalf("redis-backup %q: %v\n%s", args, err, output)
-	}
-	return string(output)
+func checkCompressionNote(t *testing.T, _ release, dir string) {
+	c := start(t, dir, "--appendonly", "yes")
+	want(t, c, "GET key", "value")
+	want(t, c, "CONFIG GET value-compression", "value-compression yes")
 }
