@@ -92,7 +92,10 @@ const UnknownSize = -1
 // Section returns the size bytes at the given offset of r as a LongText.
 func Section(r io.ReaderAt, offset, size int64) LongText {
 	return LongText{size, func(w io.Writer) error {
-		_, err := io.Copy(w, io.NewSectionReader(r, offset, size))
+		n, err := io.Copy(w, io.NewSectionReader(r, offset, size))
+		if err == nil && n < size {
+			return io.ErrUnexpectedEOF
+		}
 		return err
 	}}
 }

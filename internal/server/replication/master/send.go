@@ -8,6 +8,7 @@ import (
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
+	"vermilion/internal/protocol/replication"
 	"vermilion/internal/server/engine"
 )
 
@@ -45,6 +46,11 @@ func (r *Replica) send(buf []byte) {
 	r.Loop.Count.ReplOutput += int64(len(buf))
 	r.CountOutput(len(buf))
 	r.Conn.EndAt(buf, 0)
+}
+
+// exactly returns a reader of the first size bytes of a file, which fails if the file ends before.
+func exactly(size int64, file io.Reader) io.Reader {
+	return replication.Payload{Size: size}.Reader(file)
 }
 
 // sendFile sends the next chunk of the RDB file. At the end of the file it switches the replica to the stream.

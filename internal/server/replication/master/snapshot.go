@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -337,12 +338,15 @@ func (m *Master) openFor(r *Replica, path string) error {
 	if err != nil {
 		return err
 	}
-	r.file = file
 	info, err := file.Stat()
 	if err != nil {
-		r.closeFile()
+		_ = file.Close() // the file was only read
 		return err
 	}
+	r.file = struct {
+		io.Reader
+		io.Closer
+	}{exactly(info.Size(), file), file}
 	r.State, r.preamble = sendingFile, fmt.Sprintf("$%d\r\n", info.Size())
 	return nil
 }

@@ -116,7 +116,8 @@ type spoolReader struct {
 // remainder returns a reader of prefix, followed by what next has not returned. Nothing may be appended afterward.
 func (s *spool) remainder(prefix []byte) spoolReader {
 	s.users.Add(1)
-	return spoolReader{io.MultiReader(bytes.NewReader(prefix), io.NewSectionReader(s, s.sent, s.size-s.sent)), s}
+	rest := io.NewSectionReader(s, s.sent, s.size-s.sent)
+	return spoolReader{io.MultiReader(bytes.NewReader(prefix), exactly(rest.Size(), rest)), s}
 }
 
 // readsSpool reports whether the replica is being sent the remainder of a diskless transfer.
