@@ -22,6 +22,7 @@ import (
 
 // Main runs redis-server and returns the exit status. args is the command line, including the program name.
 func Main(args []string) int {
+	process.SurviveClosedOutput()
 	group := slices.Index(args, "--local-group")
 	if group > 0 {
 		args = slices.Concat(args[:group], args[group+1:])

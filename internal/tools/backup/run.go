@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"vermilion/internal/base/process"
 	"vermilion/internal/tools/backup/archive"
 	"vermilion/internal/tools/backup/restore"
 	"vermilion/internal/tools/backup/store"
@@ -72,6 +73,7 @@ func (in *invocation) runCommand() *cobra.Command {
 		if o.Spool, err = spoolFor(o.Spool, location); err != nil {
 			return err
 		}
+		process.SurviveClosedOutput()
 		return in.archive(ctx, *o, *metricsAddress)
 	})
 }

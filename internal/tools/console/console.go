@@ -19,6 +19,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"vermilion/internal/base/process"
 	"vermilion/internal/net/tlsconf"
 	"vermilion/internal/tools/cmdline"
 	"vermilion/internal/tools/remote"
@@ -68,6 +69,7 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		if err := o.complete(args); err != nil {
 			return cmdline.Usage(err)
 		}
+		process.SurviveClosedOutput()
 		ctx, stop := signal.NotifyContext(c.Context(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
 		return serve(ctx, o, stdout, cmdline.NewLogger(stderr))

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"vermilion/internal/base/num"
+	"vermilion/internal/base/process"
 	"vermilion/internal/net/tlsconf"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/tools/cmdline"
@@ -55,6 +56,9 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		RunE: func(_ *cobra.Command, args []string) error {
 			if err := o.complete(args[0], args[1]); err != nil {
 				return cmdline.Usage(err)
+			}
+			if !o.DryRun && !o.Compare {
+				process.SurviveClosedOutput()
 			}
 			o.Cutover = handleSignals(stderr, &o.hold)
 			err := Run(&o.Options)

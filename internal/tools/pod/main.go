@@ -9,6 +9,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"vermilion/internal/base/process"
 	"vermilion/internal/net/tunnel"
 	"vermilion/internal/tools/cmdline"
 )
@@ -68,6 +69,7 @@ type pod struct {
 
 // Main runs redis-pod with the given arguments, and returns its exit status.
 func Main(args []string, stdout, stderr io.Writer) int {
+	process.SurviveClosedOutput()
 	p := &pod{stdout: stdout, stderr: stderr, log: cmdline.NewLogger(stdout).With("program", "redis-pod")}
 	p.client = client{password: os.Getenv("NODE_PASSWORD"), dial: p.dial}
 	root := &cobra.Command{Use: "redis-pod COMMAND [options] [-- ARGUMENT...]", Long: description}
