@@ -24,6 +24,8 @@ jobs:
       VERMILION_REQUIRE_REFERENCES: "1" # fail rather than skip the comparisons with a server that is missing
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # test/upgrade builds the previous release
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Install micromamba, with which the tests fetch Redis 8.8.0
         uses: mamba-org/setup-micromamba@v2
@@ -77,6 +79,8 @@ jobs:
           runbooks, systems, packages, containers, kubernetes, fuzz]
     steps:
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # test/upgrade builds the previous release
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - name: Install micromamba, with which the tests fetch Redis 8.8.0, Docker Compose and Kubernetes
         uses: mamba-org/setup-micromamba@v2

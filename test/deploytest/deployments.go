@@ -45,21 +45,29 @@ func (s Shard) AwaitMaster(t testing.TB) *Node {
 }
 
 // StartSentinels starts three Sentinels that monitor the shard, and waits until they know all nodes and each other.
-func (s Shard) StartSentinels(t testing.TB, bin oracle.Binary) []*Node {
+// config has further lines for their configuration files.
+func (s Shard) StartSentinels(t testing.TB, bin oracle.Binary, config ...string) []*Node {
 	t.Helper()
 	bin.Args = []string{"--sentinel"}
 	sentinels := make([]*Node, 3)
+	config = append([]string{
+		"sentinel monitor " + MasterName + " 127.0.0.1 " + s[0].Port + " 2",
+		"sentinel down-after-milliseconds " + MasterName + " " + failureTimeout,
+		"sentinel failover-timeout " + MasterName + " 5000",
+	}, config...)
 	for i := range sentinels {
-		sentinels[i] = StartNode(t, bin,
-			"sentinel monitor "+MasterName+" 127.0.0.1 "+s[0].Port+" 2",
-			"sentinel down-after-milliseconds "+MasterName+" "+failureTimeout,
-			"sentinel failover-timeout "+MasterName+" 5000")
-		// Shorter periods save time. A busy machine must not put the Sentinel in TILT mode for half a minute.
-		const timing = "SENTINEL DEBUG info-period 1000 publish-period 500 tilt-period 1000"
-		sentinels[i].Client(t).Must(t, strings.Fields(timing)...)
+		sentinels[i] = StartNode(t, bin, config...)
+		sentinels[i].ShortenSentinelPeriods(t)
 	}
 	s.AwaitSentinels(t, sentinels, s[0])
 	return sentinels
+}
+
+// ShortenSentinelPeriods saves time until the Sentinel restarts, and keeps a busy machine from putting it in TILT mode
+// for half a minute.
+func (n *Node) ShortenSentinelPeriods(t testing.TB) {
+	t.Helper()
+	n.Client(t).Must(t, strings.Fields("SENTINEL DEBUG info-period 1000 publish-period 500 tilt-period 1000")...)
 }
 
 // AwaitSentinels waits until the Sentinels know each other, and see that all other nodes follow master.

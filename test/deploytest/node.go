@@ -23,9 +23,10 @@ type Node struct {
 	Port string
 	Dir  string
 
-	bin     oracle.Binary
-	process *oracle.Server // nil while the node is down
-	logs    []*oracle.Log  // one for each start
+	bin      oracle.Binary
+	password string         // the value of requirepass in the configuration file
+	process  *oracle.Server // nil while the node is down
+	logs     []*oracle.Log  // one for each start
 }
 
 // StartNode starts a server whose configuration file has the given lines. It is killed at the end of the test.
@@ -36,6 +37,11 @@ func StartNode(t testing.TB, bin oracle.Binary, config ...string) *Node {
 		t.Fatal(err)
 	}
 	n := &Node{Addr: fmt.Sprint("127.0.0.1:", port), Port: strconv.Itoa(port), Dir: t.TempDir(), bin: bin}
+	for _, line := range config {
+		if password, ok := strings.CutPrefix(line, "requirepass "); ok {
+			n.password = password
+		}
+	}
 	file := filepath.Join(t.TempDir(), "redis.conf")
 	text := "bind 127.0.0.1\nrepl-diskless-sync-delay 0\n" + strings.Join(config, "\n") + "\n"
 	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
@@ -65,6 +71,19 @@ func (n *Node) Start(t testing.TB, args ...string) {
 	n.logs = append(n.logs, process.Log)
 }
 
+// Upgrade ends the node with SIGTERM, and starts another program on its files, as Start does.
+func (n *Node) Upgrade(t testing.TB, to oracle.Binary, args ...string) {
+	t.Helper()
+	err := n.process.Stop()
+	n.process = nil
+	if err != nil {
+		t.Fatal(err)
+	}
+	to.Args = n.bin.Args
+	n.bin = to
+	n.Start(t, args...)
+}
+
 // Kill ends the node with SIGKILL, unless it is down. The test fails if the node had crashed.
 func (n *Node) Kill(t testing.TB) {
 	t.Helper()
@@ -77,13 +96,20 @@ func (n *Node) Kill(t testing.TB) {
 	n.process = nil
 }
 
-// Dial opens a connection to the node. It may be called from any goroutine.
+// Dial opens a connection to the node, and logs in if it has a password. It may be called from any goroutine.
 func (n *Node) Dial() (*oracle.Client, error) {
 	conn, err := net.Dial("tcp", n.Addr)
 	if err != nil {
 		return nil, err
 	}
-	return oracle.NewClient(conn), nil
+	c := oracle.NewClient(conn)
+	if n.password != "" {
+		if _, err := c.Do("AUTH", n.password); err != nil { // after a refusal, the caller's first command fails
+			c.Close()
+			return nil, err
+		}
+	}
+	return c, nil
 }
 
 // Client opens a connection that is closed at the end of the test.

@@ -129,6 +129,14 @@ func (n *Node) Stop(t testing.TB) {
 	check(t, n.Machine.Stop())
 }
 
+// Upgrade stops a real process, and starts another program on its files.
+func (n *Node) Upgrade(t testing.TB, to oracle.Binary) {
+	t.Helper()
+	n.Stop(t)
+	n.Machine.(*process).binary = to
+	n.Start(t)
+}
+
 // Wipe kills the node and deletes all its files.
 func (n *Node) Wipe(t testing.TB) {
 	t.Helper()

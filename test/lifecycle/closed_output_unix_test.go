@@ -98,7 +98,8 @@ func TestClosedOutput(t *testing.T) {
 		return fmt.Sprint(port)
 	}
 	startServer := func(t *testing.T) *oracle.Server {
-		return oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true, Args: []string{"--repl-diskless-sync-delay", "0"}})
+		options := oracle.Options{TCP: true, Args: []string{"--repl-diskless-sync-delay", "0"}}
+		return oracle.Start(t, oracle.Ours(t), options)
 	}
 
 	t.Run("server", func(t *testing.T) {
@@ -123,7 +124,8 @@ func TestClosedOutput(t *testing.T) {
 		source, repository := startServer(t), t.TempDir()
 		p := startUnread(t, "redis-backup", "run", source.Addr, repository, "--spool", t.TempDir())
 		p.await(t, "the repository can be restored", func() bool {
-			return oracle.ToolCommand(t, "redis-backup", "restore", "--dry-run", "--allow-empty", repository).Run() == nil
+			restore := oracle.ToolCommand(t, "redis-backup", "restore", "--dry-run", "--allow-empty", repository)
+			return restore.Run() == nil
 		})
 		p.stop(t)
 		startUnread(t, "redis-backup", "list", repository).awaitEnd(t, "signal: broken pipe")

@@ -15,8 +15,8 @@ import (
 	"vermilion/test/oracle"
 )
 
-// startTransfer starts a master, and asks it for an RDB file that is far larger than the buffers of a socket. It returns
-// when the master has announced the size of the file.
+// startTransfer starts a master, and asks it for an RDB file that is far larger than the buffers of a socket. It
+// returns when the master has announced the size of the file.
 func startTransfer(t *testing.T) (master *oracle.Server, link io.Reader, size int64) {
 	t.Helper()
 	master = oracle.Start(t, oracle.Ours(t), oracle.Options{Args: []string{

@@ -17,6 +17,12 @@ func AwaitClusterAgreement(t testing.TB, nodes ...*Server) {
 		defer c.Close()
 		clients = append(clients, c)
 	}
+	AwaitSameClusterView(t, clients...)
+}
+
+// AwaitSameClusterView is like AwaitClusterAgreement, for open connections to the nodes.
+func AwaitSameClusterView(t testing.TB, clients ...*Client) {
+	t.Helper()
 	Eventually(t, "the nodes of the cluster agree", func() bool {
 		first := clusterView(t, clients[0])
 		differs := func(c *Client) bool { return !slices.Equal(clusterView(t, c), first) }

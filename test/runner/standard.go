@@ -52,7 +52,7 @@ var (
 		"test/rollback",
 		"test/cluster", "test/scenarios/sentinel", "test/stall", "test/clustermanager", "test/replication",
 		"test/migrate", "test/soak", "test/encryption", durableSuite, "test/scenarios/durable", "test/groupports",
-		backupSuite, "test/reference", smokeSuite,
+		backupSuite, "test/reference", smokeSuite, "test/upgrade",
 	}
 
 	// slowSuites are the slowest of the remaining suites, so they start first.
