@@ -26,8 +26,8 @@ const Label = "vermilion-format"
 var (
 	// RDB is what Vermilion adds to Redis's RDB format. Its number is the auxiliary field Label.
 	//
-	//	1*  Auxiliary fields for search indexes, value-compression and the lineage.
-	//	2*  The lineage has no time. Fields for import-mode and expiry streams.
+	//	1*  Auxiliary fields for search indexes, value-compression, maxmemory and the lineage.
+	//	2*  The lineage has no time. Fields for import-mode and expiry streams, and none for maxmemory.
 	RDB = Format{"RDB", 2}
 
 	// AOF is what Vermilion adds to the commands of an append-only file. Backups and Raft logs have the same notes. Its

@@ -30,7 +30,11 @@ import (
 
 // formatVersion must be incremented when the format changes, and whenever analysis would produce different postings for
 // some document. TestPersistedFormatIsStable detects many such changes. Segments of any other version are rebuilt from
-// the keys, so none needs a conversion. Version 3 added the doc values.
+// the keys, so none needs a conversion.
+//
+//	1  Posting lists.
+//	2  Packed numbers, keys without their common prefix, and the best documents of long lists.
+//	3  Doc values.
 const formatVersion = 3
 
 // schemaSignature encodes the schema settings that affect a document's postings. Persisted segments with a different
