@@ -2,8 +2,8 @@
 //
 // Stored data opens whole in every later release. To change a format, raise its version here, record the new number in
 // what is stored, convert the former version in the file upgrade.go of the package that reads it, and add a fixture to
-// test/compatibility. Each reader refuses a higher number than its own. The versions marked with * need not be recorded:
-// data without a number has one of them.
+// test/compatibility. Each reader refuses a higher number than its own. The versions marked with * need not be
+// recorded: data without a number has one of them.
 //
 // Three formats keep their numbers and histories next to their code: search segments in package segment, the files of
 // the Raft log in package wal, and its entries in package raftgroup.
@@ -52,7 +52,7 @@ var (
 	// CrashRecord is the file dump.rdb.replicas. Its number is the member Version.
 	//
 	//	1*  A line with the replication ID and the number of replicas.
-	//	2*  JSON, which also names the data files, and says whether the server was shut down.
+	//	2*  JSON, which also names the data files, and records a shutdown.
 	CrashRecord = Format{"crash record", 2}
 
 	// Backup is a repository or a spool of redis-backup. Its number is the directory "vN" of the objects.

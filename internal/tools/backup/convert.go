@@ -10,8 +10,8 @@ import (
 )
 
 const convertHelp = `
-Copies a repository that has an earlier format into a new one, and leaves the original as it is. It needs no private key.
-Stop the backup first. If the conversion is interrupted, run it again.`
+Copies a repository that has an earlier format into a new one, and leaves the original as it is. It needs no private
+key. Stop the backup first. If the conversion is interrupted, run it again.`
 
 func (in *invocation) convertCommand() *cobra.Command {
 	c := &cobra.Command{

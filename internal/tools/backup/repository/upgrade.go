@@ -16,8 +16,8 @@ import (
 	"vermilion/internal/tools/backup/store"
 )
 
-// This file converts a repository of version 0 (see formats.Backup). Its frames and payloads are those of version 1, so
-// only names and headers change, and no key is needed. The differences are:
+// This file converts a repository of version 0 (see formats.Backup). Its frames and payloads match version 1, so only
+// names and headers change, and no key is needed. The differences are:
 //
 //   - A name has a hash of the source in place of LASTWRITE, and that of a base ends with the number of keys.
 //   - An end names no successor.
@@ -246,7 +246,8 @@ type slotMap struct {
 func (c *conversion) readSlotMap(ctx context.Context, o oldObject) error {
 	var m *slotMap
 	err := c.scan(ctx, o, func(h oldHeader, _ io.Reader) error {
-		if m = h.Slots; m == nil {
+		m = h.Slots
+		if m == nil {
 			return damaged("it has no slot map")
 		}
 		return io.EOF
@@ -254,7 +255,9 @@ func (c *conversion) readSlotMap(ctx context.Context, o oldObject) error {
 	if err != nil {
 		return err
 	}
-	m.Period, m.source, m.epochs = Period{o.To, c.heldUntil(o)}, o.source, map[string]uint64{}
+	m.Period = Period{o.To, c.heldUntil(o)}
+	m.source = o.source
+	m.epochs = map[string]uint64{}
 	previous := &slotMap{}
 	if len(c.slotMaps) > 0 {
 		previous = c.slotMaps[len(c.slotMaps)-1]
@@ -262,7 +265,8 @@ func (c *conversion) readSlotMap(ctx context.Context, o oldObject) error {
 	maps.Copy(m.epochs, previous.epochs)
 	for shard, ranges := range m.Shards {
 		gained, before := ranges.Set(), previous.Shards[shard].Set()
-		if gained.RemoveAll(&before); gained.Len() > 0 {
+		gained.RemoveAll(&before)
+		if gained.Len() > 0 {
 			m.epochs[shard] = uint64(len(c.slotMaps) + 1)
 		}
 	}
@@ -306,7 +310,8 @@ func (c *conversion) samples(frame oldObject, h oldHeader) (samples []storedSamp
 			continue
 		}
 		sample := m.sampleOf(frame.Shard)
-		sample.Start, sample.End, sample.Sequence = offsetAt(from), offsetAt(to), to.UnixMilli()
+		sample.Start, sample.End = offsetAt(from), offsetAt(to)
+		sample.Sequence = to.UnixMilli()
 		times := [2]int64{int64(from.Sub(frame.From)), int64(to.Sub(frame.From))}
 		samples = append(samples, storedSample{sample, times})
 	}
