@@ -67,7 +67,7 @@ func TestTransferOfTruncatedFileFails(t *testing.T) {
 	if err := os.Truncate(filepath.Join(master.Dir, "dump.rdb"), size/2); err != nil {
 		t.Fatal(err)
 	}
-	go io.Copy(io.Discard, link) //nolint:errcheck // ends with the connection
+	go io.Copy(io.Discard, link) // ends with the connection
 	c := master.Client(t)
 	oracle.Eventually(t, "the master drops the replica", func() bool {
 		if strings.Contains(master.Log.String(), "succeeded") {
