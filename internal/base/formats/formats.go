@@ -55,6 +55,16 @@ var (
 	//	2*  JSON, which also names the data files, and records a shutdown.
 	CrashRecord = Format{"crash record", 2}
 
+	// Journal is the files dump.rdb.journal.N, which package journal describes. Its number is in their first write.
+	//
+	//	1   The commands of an AOF, with the annotations CRC and JOURNAL.
+	Journal = Format{"journal", 1}
+
+	// State is the file dump.rdb.state, which package datadir describes. Its number is the first field.
+	//
+	//	1   The RDB file, the AOF, their order, and the start of the journal.
+	State = Format{"state", 1}
+
 	// Backup is a repository or a spool of redis-backup. Its number is the directory "vN" of the objects.
 	//
 	//	0   Also in "v1". Names have a hash of the source, and slot maps are objects of their own.

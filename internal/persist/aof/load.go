@@ -168,7 +168,29 @@ func (l *loader) load(f fsys.File) error {
 	if err := l.preamble(f); err != nil {
 		return err
 	}
-	r := NewReader(f, l.validOffset)
+	err := l.replay(f)
+	if errors.Is(err, errOpenTransaction) {
+		l.Logf(logfile.Warning, "Revert incomplete MULTI/EXEC transaction in AOF file %s", l.name)
+	}
+	return err
+}
+
+var errOpenTransaction = fmt.Errorf("%w in a transaction", ErrTruncated)
+
+// Replay passes the commands and annotations of in to h, and reports its progress. Unlike Load, it expects no preamble,
+// repairs nothing and logs nothing.
+func Replay(h *Handler, in io.Reader) error {
+	l := loader{Handler: h}
+	err := l.replay(in)
+	if errors.Is(err, ErrUnknownCommand) {
+		return fmt.Errorf("%w %q", err, l.command)
+	}
+	return err
+}
+
+// replay executes the commands that begin at validOffset.
+func (l *loader) replay(in io.Reader) error {
+	r := NewReader(in, l.validOffset)
 	r.annotation = l.Annotation
 	r.memory = new(offheap.Buffer)
 	defer r.memory.Free()
@@ -176,8 +198,7 @@ func (l *loader) load(f fsys.File) error {
 	for n := 1; ; n++ {
 		args, err := r.Next()
 		if err == io.EOF && inMulti {
-			l.Logf(logfile.Warning, "Revert incomplete MULTI/EXEC transaction in AOF file %s", l.name)
-			return ErrTruncated
+			return errOpenTransaction
 		}
 		if err == io.EOF {
 			l.progress(r.Offset())

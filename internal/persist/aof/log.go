@@ -2,6 +2,7 @@ package aof
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 	"math"
 	"strconv"
@@ -10,7 +11,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
-	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
 )
 
@@ -44,13 +45,22 @@ const (
 	maxQuickWrite     = 1 << 20 // the most bytes that Flush writes on an event loop, which takes under a millisecond
 )
 
-// Log appends to the last incremental (incr) file of a Set. It is safe for concurrent use. It runs two goroutines: the
-// writer goroutine writes the buffered records, and the syncing goroutine runs background jobs such as fsync.
+// An Output is what a Log writes to. Each Write has whole records, and Sync may run at the same time. Only a fsys.File
+// may report a short write.
+type Output interface {
+	io.WriteCloser
+	Sync() error
+}
+
+// Log appends to the last incremental (incr) file of a Set, or to the Output of NewEagerLog. It is safe for concurrent
+// use. It runs two goroutines: the writer goroutine writes the buffered records, and the syncing goroutine runs
+// background jobs such as fsync.
 //
 // A position is the number of bytes appended since the Log was opened, including timestamp annotations. Positions are
 // meaningful only relative to each other.
 type Log struct {
-	set       *Set
+	set       *Set // nil in an eager log
+	logf      func(level logfile.Level, format string, args ...any)
 	notify    func()
 	onFailing func(failing bool) // LogOptions.Failing
 	maxBuffer int
@@ -71,7 +81,7 @@ type Log struct {
 	written        int64  // position of the end of the file
 	synced         int64  // position up to which the file has been fsynced
 	awaited        int64  // position that must be written before replies are sent; not used with appendfsync always
-	file           fsys.File
+	file           Output
 	size           int64    // size of file
 	earlierSize    int64    // total size of the AOF files that precede file
 	busy           bool     // a goroutine is writing to the file without holding mu
@@ -100,6 +110,8 @@ type Log struct {
 	syncErr     error // error of the first failed sync, or nil; never cleared
 	fatal       *FatalError
 
+	stall stallDetector // used only by an eager log
+
 	missingFile string // an AOF file that was missing at the last check, or ""
 
 	jobs    []job // queue of the syncing goroutine
@@ -111,7 +123,7 @@ type Log struct {
 // to the position upTo. If closeFile is set, the task is to close the file. If checkFiles is set, it is to check that
 // all AOF files still exist.
 type job struct {
-	file       fsys.File
+	file       Output
 	upTo       int64
 	closeFile  bool
 	checkFiles bool
@@ -128,10 +140,14 @@ type FatalError struct {
 func (e *FatalError) Error() string { return e.Text }
 func (e *FatalError) Unwrap() error { return e.Err }
 
-func newLog(s *Set, opt LogOptions, f fsys.File) *Log {
+func newLog(s *Set, opt LogOptions, f Output) *Log {
 	l := &Log{
 		set: s, notify: opt.Notify, onFailing: opt.Failing, Settings: opt.Settings, file: f,
 		now: opt.Now.Unix(), lastTick: opt.Now, lastSync: opt.Now,
+	}
+	l.logf = func(logfile.Level, string, ...any) {}
+	if s != nil {
+		l.logf = s.Logf
 	}
 	l.maxBuffer = opt.MaxBuffer
 	if l.maxBuffer == 0 {
@@ -210,6 +226,11 @@ func (l *Log) Flush() {
 		l.wakeWriter()
 		return
 	}
+	l.writeDirectly()
+}
+
+// writeDirectly writes the buffer on the caller's goroutine. The caller must hold mu, and l.busy must not be set.
+func (l *Log) writeDirectly() {
 	l.busy = true
 	l.write(len(l.buf))
 	l.busy = false
@@ -225,7 +246,9 @@ func (l *Log) Flush() {
 func (l *Log) Tick(now time.Time, interval time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if now.Unix() > l.now && len(l.jobs) == 0 && !l.rewriting {
+	if l.isEager() {
+		l.detectStall(now)
+	} else if now.Unix() > l.now && len(l.jobs) == 0 && !l.rewriting {
 		l.addJob(job{checkFiles: true})
 	}
 	l.now = now.Unix()
@@ -274,6 +297,9 @@ func (l *Log) Synced() int64 {
 
 // updateAcked recomputes the value that Acked returns. The caller must hold mu.
 func (l *Log) updateAcked() {
+	if l.isEager() {
+		l.awaited = l.appended
+	}
 	switch {
 	case l.Fsync != config.FsyncAlways && l.written >= l.awaited:
 		l.acked.Store(math.MaxInt64)

@@ -51,7 +51,7 @@ func (l *Log) mayWrite() bool {
 	if l.fatal != nil || (l.writeErr != nil && l.tick < l.retryTick) {
 		return false
 	}
-	if l.Fsync != config.FsyncEverysec || l.syncing == 0 || l.draining > 0 {
+	if l.Fsync != config.FsyncEverysec || l.syncing == 0 || l.draining > 0 || l.isEager() {
 		return true
 	}
 	if l.postponedSince == 0 {
@@ -93,7 +93,7 @@ func (l *Log) step() {
 	if len(l.buf) > 0 && l.mayWrite() {
 		if l.Fsync == config.FsyncEverysec && l.syncing > 0 && l.draining == 0 {
 			l.delayedSyncs++
-			l.set.Logf(logfile.Notice, "Asynchronous AOF fsync is taking too long (disk is busy?). Writing the AOF "+
+			l.logf(logfile.Notice, "Asynchronous AOF fsync is taking too long (disk is busy?). Writing the AOF "+
 				"buffer without waiting for fsync to complete, this may slow down Redis.")
 		}
 		l.write(len(l.buf))
@@ -143,12 +143,12 @@ func (l *Log) write(n int) {
 	var nWritten int
 	var err, truncErr error
 	if torn {
-		nWritten, err = resumeWrite(file, size, data)
+		nWritten, err = resumeWrite(file.(fsys.File), size, data)
 	} else {
 		nWritten, err = file.Write(data)
 	}
 	if err != nil && nWritten > 0 {
-		truncErr = undoShortWrite(file, int64(nWritten))
+		truncErr = undoShortWrite(file.(fsys.File), int64(nWritten))
 	}
 	l.mu.Lock()
 	l.inflight, l.postponedSince = 0, 0
@@ -178,7 +178,7 @@ func resumeWrite(file fsys.File, start int64, data []byte) (int, error) {
 
 func (l *Log) writeSucceeded(n int) {
 	if l.writeErr != nil {
-		l.set.Logf(logfile.Notice, "AOF write error looks solved, Redis can write again.")
+		l.logf(logfile.Notice, "AOF write error looks solved, Redis can write again.")
 		l.setErrors(nil, l.syncErr)
 	}
 	l.written += int64(n)
@@ -202,7 +202,7 @@ func (l *Log) writeFailed(err error, nWritten, n int, truncErr error) {
 	log := func(format string, args ...any) {}
 	if l.now-l.errorLogged > writeErrorLogRate {
 		l.errorLogged = l.now
-		log = func(format string, args ...any) { l.set.Logf(logfile.Warning, format, args...) }
+		log = func(format string, args ...any) { l.logf(logfile.Warning, format, args...) }
 	}
 	if nWritten == 0 {
 		log("Error writing to the AOF file: %s", logfile.Strerror(err))
@@ -228,13 +228,16 @@ func (l *Log) writeFailed(err error, nWritten, n int, truncErr error) {
 // syncFile syncs file, which holds the log up to the position upTo, and any pending directory changes. It releases mu
 // in the meantime. After one failure it fails for good, because a later fsync would not report the pages that the
 // kernel has dropped.
-func (l *Log) syncFile(file fsys.File, upTo int64) error {
+func (l *Log) syncFile(file Output, upTo int64) error {
 	if err := l.awaitSync(); err != nil {
 		return err
 	}
 	l.inSync = true
 	l.mu.Unlock()
-	err := l.set.syncDir()
+	var err error
+	if !l.isEager() {
+		err = l.set.syncDir()
+	}
 	if err == nil {
 		err = file.Sync()
 	}
@@ -265,7 +268,7 @@ func (l *Log) syncFailed(err error) {
 		const format = "Can't persist AOF for fsync error when the AOF fsync policy is 'always': %s. Exiting..."
 		l.fatal = &FatalError{Text: fmt.Sprintf(format, logfile.Strerror(err)), Err: err}
 	} else {
-		l.set.Logf(logfile.Warning, "Fail to fsync the AOF file: %s", logfile.Strerror(err))
+		l.logf(logfile.Warning, "Fail to fsync the AOF file: %s", logfile.Strerror(err))
 	}
 	l.setErrors(l.writeErr, err)
 }
