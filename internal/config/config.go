@@ -299,6 +299,7 @@ type Config struct {
 	Dbfilename              string          // name of the RDB file in dir
 	RdbVersion              int             // RDB version to write: 10 to 14, 80 for Valkey's, 0 for auto
 	Rdbcompression          bool            // compress strings in RDB files
+	Journal                 bool            // log the writes since the last snapshot
 	Rdbchecksum             bool            // write and check the checksum of RDB files
 	RdbSkipInvalidKeys      bool            // skip invalid keys when loading a file
 	RdbVersionCheck         RdbVersionCheck // whether to try loading RDB files of newer versions

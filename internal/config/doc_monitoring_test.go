@@ -58,6 +58,7 @@ func fieldsNamed(page string) (names []string) {
 		case strings.HasPrefix(prefix, "vermilion_definition_"): // test/monitoring checks the metrics of all alerts
 		case strings.HasPrefix(prefix, "vermilion_repl_kept_"), prefix == "vermilion_import_": // likewise
 		case strings.HasPrefix(prefix, "vermilion_expiry_stream_"): // TestMetricsValues checks these against a server
+		case strings.HasPrefix(prefix, "vermilion_journal_"): // likewise
 		case strings.HasPrefix(prefix, "vermilion_tier_"): // TestTierMetrics checks these against a server
 		case strings.HasPrefix(prefix, "vermilion_compression"), strings.HasPrefix(prefix, "vermilion_decompression"):
 			// built from a prefix; TestMetricsValues checks them against a server

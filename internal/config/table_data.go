@@ -83,6 +83,7 @@ func (c *Config) encodingsParams() []*Param {
 func (c *Config) snapshotsParams() []*Param {
 	return []*Param{
 		special("save", MultiArg, saveValue{c}),
+		yesNo("journal", Extra, &c.Journal, true),
 		special("dir", Protected|DenyLoading, dirValue{c}),
 		text("dbfilename", Protected, &c.Dbfilename, "dump.rdb", checkDbfilename),
 		enum("rdb-version", Extra, &c.RdbVersion, rdbVersions, 0),

@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/server/persistence"
 )
 
 // This file supports a server that is embedded in another program, such as a test. See also Server.Embedded.
@@ -116,7 +117,7 @@ func (srv *Server) release() {
 	w := srv.Space.NewWorker()
 	w.Exclusively(srv.persist.ShutdownBackup)
 	srv.persist.CloseGateAfterSnapshots(w, context.Background())
-	srv.persist.CloseAOF()
+	srv.persist.CloseFiles(persistence.ExitAbruptly)
 	srv.Space.Release(w)
 	if srv.tier != nil {
 		srv.tier.Close()

@@ -1,31 +1,8 @@
 package server
 
-import (
-	"path/filepath"
-	"time"
+import "vermilion/internal/server/durable/raftdir"
 
-	"vermilion/internal/base/logfile"
-	"vermilion/internal/server/durable/raftdir"
-	"vermilion/internal/server/engine"
-	"vermilion/internal/server/persistence"
-)
-
-// dataSource records which files to load at startup. The server accepts clients before it loads its data. Without this
-// record, a client that changes appendonly or dbfilename could make the server load the wrong files, or none.
-type dataSource struct {
-	rdb     string // path of the RDB file
-	useAOF  bool   // load the AOF instead, if it exists
-	raftDir string // path of raft-dir
-}
-
-func (srv *Server) recordDataSource() {
-	srv.source = dataSource{
-		rdb: filepath.Join(srv.Cfg.Dir(), srv.Cfg.Dbfilename), useAOF: srv.Cfg.Appendonly,
-		raftDir: filepath.Join(srv.Cfg.Dir(), srv.Cfg.RaftDir),
-	}
-}
-
-// LoadData loads the data and opens the AOF. It must be called after Start. Until it succeeds, clients get the LOADING
+// LoadData loads the data and opens the AOF or the journal. It must be called after Start. Until it succeeds, clients get the LOADING
 // error, and the server does not overwrite its RDB file or AOF. Any error that it returns has already been logged.
 func (srv *Server) LoadData() error {
 	srv.persist.Starting.Lock()
@@ -33,25 +10,14 @@ func (srv *Server) LoadData() error {
 	if srv.group != nil {
 		return srv.joinGroup()
 	}
-	if err := raftdir.CheckStandalone(srv.FS, srv.source.raftDir); err != nil {
+	if err := raftdir.CheckStandalone(srv.FS, srv.raftDir); err != nil {
 		srv.Log.Warningf("Can't start: %v.", err)
 		return err
 	}
-	preloaded, err := srv.loadFiles()
-	if err == nil {
-		loadedAOF := srv.source.useAOF && srv.persist.AOF.Set.Exists()
-		srv.persist.Loaders[0].Exclusively(func() { srv.persist.EvaluateCrashRecord(loadedAOF, preloaded) })
+	if err := srv.startup.Load(); err != nil {
+		return err
 	}
-	srv.persist.AOF.Owned = srv.source.useAOF
-	if err == nil && srv.source.useAOF {
-		err = srv.persist.StartAOF()
-		if srv.Lifecycle.Exiting.Load() { // a shutdown may have aborted writing the AOF, which is not a startup error
-			err = nil
-		} else if err != nil {
-			srv.Log.Warningf("Can't open the append-only file: %s", logfile.Strerror(err))
-		}
-	}
-	if err != nil {
+	if err := srv.startup.OpenFiles(); err != nil {
 		return err
 	}
 	w := srv.persist.Loaders[0]
@@ -59,7 +25,7 @@ func (srv *Server) LoadData() error {
 		if srv.Lifecycle.Exiting.Load() { // a shutdown began during loading
 			return
 		}
-		srv.persist.ChangeLoading(nil)
+		srv.startup.Finish()
 		srv.startReplication()
 		if srv.membership.Node != nil {
 			srv.membership.Node.Join(w)
@@ -72,32 +38,6 @@ func (srv *Server) LoadData() error {
 	return nil
 }
 
-// loadFiles loads the AOF or the RDB file. preload is true if it has restored the backup in preload-file instead.
-func (srv *Server) loadFiles() (preload bool, err error) {
-	w := srv.persist.Loaders[0]
-	state := &persistence.Loading{LoadState: engine.LoadState{Began: time.Now()}}
-	path, useAOF := srv.source.rdb, srv.source.useAOF
-	w.Exclusively(func() {
-		srv.persist.ChangeLoading(state)
-		preload, err = srv.persist.OpenAtStart(useAOF)
-	})
-	if err != nil {
-		return false, err
-	}
-	switch {
-	case preload:
-		err = srv.persist.LoadPreloadFile(state)
-	case useAOF && srv.persist.AOF.Set.Exists():
-		err = srv.persist.LoadAOFAtStart(state)
-	default:
-		err = srv.persist.LoadRDBAtStart(state, path)
-		if srv.persist.LoadedKeys() != 0 && useAOF && srv.group == nil {
-			srv.Log.Warningf("No append-only file found. Creating one from the data in the RDB file.")
-		}
-	}
-	return preload, err
-}
-
 // joinGroup is LoadData for a node of a Raft group. Its data comes from the group. The RDB file or AOF is loaded only
 // by a new node, which may found the group with it.
 func (srv *Server) joinGroup() error {
@@ -107,7 +47,7 @@ func (srv *Server) joinGroup() error {
 		return err
 	}
 	if mayFound {
-		if _, err := srv.loadFiles(); err != nil {
+		if err := srv.startup.Load(); err != nil {
 			return err
 		}
 	}
@@ -123,7 +63,7 @@ func (srv *Server) joinGroup() error {
 			srv.Log.Warningf("Ignoring preload-file, because this node gets its data from its Raft group. To " +
 				"restore a backup, found a new group with it.")
 		}
-		srv.persist.ChangeLoading(nil)
+		srv.startup.Finish()
 		if err = srv.group.Start(srv.HasData()); err != nil {
 			srv.Log.Warningf("Can't start the Raft node: %v", err)
 			return

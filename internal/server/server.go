@@ -64,7 +64,8 @@ type Server struct {
 	shard          *raftcluster.Shard // likewise
 	admin          *admin.Admin
 	observer       *info.Observer
-	source         dataSource
+	startup        *persistence.Startup
+	raftDir        string       // the path of raft-dir at startup
 	debugCopies    atomic.Int64 // bytes reserved by SCRIPT DEBUG YES sessions
 	pending        pendingShutdown
 	released       sync.Once
@@ -161,10 +162,10 @@ func (srv *Server) Start() error {
 			return err
 		}
 	}
-	srv.recordDataSource()
+	srv.startup, srv.raftDir = srv.persist.NewStartup(), filepath.Join(srv.Cfg.Dir(), srv.Cfg.RaftDir)
 	srv.persist.ReadCrashRecord()
 	if srv.group != nil {
-		if err := srv.group.Listen(srv.source.raftDir); err != nil {
+		if err := srv.group.Listen(srv.raftDir); err != nil {
 			srv.Poll.Stop()
 			return err
 		}

@@ -9,6 +9,7 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/server/engine"
+	"vermilion/internal/server/persistence"
 )
 
 func (srv *Server) shutdownHandlers() map[string]engine.Handler {
@@ -179,7 +180,7 @@ func (srv *Server) finishShutdown(w *keyspace.Worker, f config.ShutdownFlags) bo
 	}
 	srv.Lifecycle.Exiting.Store(true)
 	srv.persist.ShutdownBackup()
-	srv.persist.CloseAOF()
+	srv.persist.CloseFiles(srv.kindOfExit(f, mayExit))
 	// A server without persistence loses its data as in a crash, unless an operator has said what to keep.
 	isDeliberate := srv.persist.PersistenceEnabled() || f&(config.ShutdownSave|config.ShutdownNosave) != 0
 	mayLackWrites := srv.persist.Incomplete() || srv.Conditions.Any(engine.AwaitsReplicas|engine.Yielding)
@@ -199,6 +200,25 @@ func (srv *Server) finishShutdown(w *keyspace.Worker, f config.ShutdownFlags) bo
 		}()
 	}
 	return true
+}
+
+// kindOfExit says what a shutdown has done with the dataset. isOrderly is false if only FORCE has allowed it.
+func (srv *Server) kindOfExit(f config.ShutdownFlags, isOrderly bool) persistence.Exit {
+	switch {
+	// NOSAVE is the only way to end a script that has written, and then does not mean to discard what preceded it.
+	case !isOrderly || srv.persist.Incomplete() || srv.scripts.Running != nil:
+		return persistence.ExitAbruptly
+	case srv.savesAtExit(f):
+		return persistence.ExitSaved
+	case f&config.ShutdownNosave != 0:
+		return persistence.ExitNosave
+	}
+	return persistence.ExitUnsaved
+}
+
+func (srv *Server) savesAtExit(f config.ShutdownFlags) bool {
+	saves := len(srv.Cfg.Save) != 0 || srv.persist.FileRevivesImport()
+	return f&config.ShutdownSave != 0 || (saves && f&config.ShutdownNosave == 0)
 }
 
 // isSafeToLeaveCluster returns false if SAFE was given without FORCE and this node owns slots.
@@ -251,8 +271,7 @@ func (srv *Server) persistBeforeExit(w *keyspace.Worker, f config.ShutdownFlags)
 	if !srv.syncAOFForShutdown(f) {
 		return false
 	}
-	saves := len(srv.Cfg.Save) != 0 || srv.persist.FileRevivesImport()
-	if f&config.ShutdownSave == 0 && (!saves || f&config.ShutdownNosave != 0) {
+	if !srv.savesAtExit(f) {
 		return true
 	}
 	srv.Log.Noticef("Saving the final RDB snapshot before exiting.")

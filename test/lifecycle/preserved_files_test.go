@@ -40,27 +40,29 @@ func (s *subject) restore(backup *subject) {
 	}
 }
 
-// An operator copies a backup into a running server's directory and restarts the server. In another case, the server is
-// stopped but then starts from its AOF. The restored file must survive in both cases.
+// An operator copies a backup into a running server's directory and restarts the server. The restored file must survive.
 func TestRestoredFileIsNotReplaced(t *testing.T) {
 	backup := populated(t)
-	for name, args := range map[string][]string{"running": nil, "ended, with an append-only file": {"--appendonly", "yes"}} {
-		t.Run(name, func(t *testing.T) {
-			s := &subject{t: t, dir: t.TempDir(), args: append(args, "--save", "3600 1")}
-			s.fill()
-			if args != nil {
-				s.end(syscall.SIGTERM)
-			}
-			s.restore(backup)
-			if args != nil {
-				s.start()
-			}
-			s.end(syscall.SIGTERM)
-			s.keys, s.args = backup.keys, []string{"--dbfilename", kept(t, s.dir, "dump.rdb")}
-			s.start()
-			s.verify()
-		})
-	}
+	s := &subject{t: t, dir: t.TempDir(), args: []string{"--save", "3600 1"}}
+	s.fill()
+	s.restore(backup)
+	s.end(syscall.SIGTERM)
+	s.keys, s.args = backup.keys, []string{"--dbfilename", kept(t, s.dir, "dump.rdb")}
+	s.start()
+	s.verify()
+}
+
+// An operator copies a backup into the directory of a stopped server that has an AOF.
+func TestRestoredFileWinsAgainstAppendOnlyFile(t *testing.T) {
+	backup := populated(t)
+	s := &subject{t: t, dir: t.TempDir(), args: []string{"--appendonly", "yes", "--save", "3600 1"}}
+	s.fill()
+	s.end(syscall.SIGTERM)
+	s.restore(backup)
+	s.keys = backup.keys
+	s.start()
+	s.verify()
+	kept(t, s.dir, "appendonlydir")
 }
 
 // A preserved file does not overwrite a file that was preserved just before.

@@ -20,8 +20,9 @@ func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 // margin is enough for a replica to reconnect, and for the servers to act on a timeout.
 const margin = 1500 * time.Millisecond
 
-// rareSaves is persistence that leaves it to each test when an RDB file is written.
-const rareSaves = "save 1000000 1"
+// rareSaves is persistence that leaves it to each test when an RDB file is written. It has no journal, so that a kill
+// loses writes, as a power failure would.
+const rareSaves = "save 1000000 1\njournal no"
 
 // noSaving is the configuration of a cache.
 const noSaving = `save ""`

@@ -57,10 +57,10 @@ func TestEveryLoadingPathKeepsACopy(t *testing.T) {
 	}
 }
 
-func TestOnlyTheLatestCopyIsKept(t *testing.T) {
+func TestCopyIsNotReplacedByOneThatLacksItsWrites(t *testing.T) {
 	play(t, func(t *testing.T, w *world.World) {
 		set := start(t, w, 1)
-		master := set.Servers[0]
+		master, replica := set.Servers[0], set.Servers[1]
 		for _, key := range []string{"first", "last"} {
 			write(t, master, key, 1)
 			master.Kill()
@@ -68,8 +68,9 @@ func TestOnlyTheLatestCopyIsKept(t *testing.T) {
 			master.AwaitInfo("sync_full", "1")
 			set.AwaitMaster()
 		}
-		file := wantCopies(t, set.Servers[1], 1)[0]
-		wantReply(t, openCopy(w, set.Servers[1], file), "EXISTS last", "1")
+		files := wantCopies(t, replica, 2)
+		wantReply(t, openCopy(w, replica, files[0]), "EXISTS last", "1")
+		wantReply(t, openCopy(w, replica, files[1]), "EXISTS first", "1")
 	})
 }
 

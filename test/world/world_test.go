@@ -38,7 +38,7 @@ func TestPowerFailureLosesOnlyUnsyncedWrites(t *testing.T) {
 func TestKillKeepsWrittenFilesAndDoesNotSave(t *testing.T) {
 	world.Run(t, func(t *testing.T, w *world.World) {
 		logged := w.Start("logged", "--appendonly", "yes", "--appendfsync", "no")
-		saved := w.Start("saved")
+		saved := w.Start("saved", "--journal", "no")
 		for _, n := range w.Others() {
 			n.Must("SET", "k", "v")
 			time.Sleep(time.Second)

@@ -28,6 +28,7 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 		{masterLinkGauges, "redis_", metricSpec{kind: Gauge, hasMasterLabels: true}},
 		{expiryStreamCounters, "vermilion_", metricSpec{kind: Counter}},
 		{replicationGauges, "vermilion_", metricSpec{kind: Gauge}},
+		{journalGauges, "vermilion_", metricSpec{kind: Gauge}},
 		{compressionGauges, "vermilion_", metricSpec{kind: Gauge}},
 		{compressionCounters, "vermilion_", metricSpec{kind: Counter}},
 		{tierGauges, "vermilion_", metricSpec{kind: Gauge}},
@@ -81,6 +82,13 @@ connected_backups
 import_mode
 repl_kept_copies
 repl_kept_copies_bytes
+`
+
+const journalGauges = `
+journal_enabled
+journal_active
+journal_last_write_status
+journal_current_size journal_current_size_bytes
 `
 
 const compressionGauges = `

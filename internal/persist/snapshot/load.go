@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -35,6 +36,8 @@ type LoadOptions struct {
 	// expired hash fields and set members. Without DropExpired, Load changes nothing, so that a log can follow
 	// the file.
 	DropExpired bool
+	// Now, if not 0, is the Unix time in milliseconds by which DropExpired judges, so that a load can be repeated.
+	Now int64
 	// KeepExpired, if not nil, can overrule DropExpired because of an auxiliary field. Calls may be concurrent.
 	KeepExpired func() bool
 	// Expired, if not nil, is called for each key that DropExpired skips. Calls may be concurrent.
@@ -482,7 +485,8 @@ func (l *loader) rejectDuplicate(r *rdb.Record) error {
 func (f *inserter) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decodeValue func(rdb.Visitor) error) error {
 	defer crash.GuardKey(k.Name)
 	l := f.l
-	if r.Expire >= 0 && r.Expire < f.w.Now && l.dropsExpired() {
+	now := cmp.Or(l.Now, f.w.Now)
+	if r.Expire >= 0 && r.Expire < now && l.dropsExpired() {
 		l.expired.Add(1)
 		if l.Expired != nil {
 			l.Expired(int(r.DB), r.Name)
@@ -512,7 +516,7 @@ func (f *inserter) add(r *rdb.Record, db *keyspace.DB, k keyspace.Key, decodeVal
 	hint := &l.hints[r.DB]
 	db.Presize(k, hint.keys.Load(), hint.expires.Load())
 	if l.Cfg.Compatibility == config.ValkeyCompatible && e.Type() != entry.String && e.Volatile() && l.dropsExpired() {
-		types.Expire(db.Arena(k), e, f.w.Now, math.MaxInt, func([]byte) {})
+		types.Expire(db.Arena(k), e, now, math.MaxInt, func([]byte) {})
 		if types.NumItems(db.Arena(k), e) == 0 {
 			db.Delete(f.w, k, false)
 			l.expired.Add(1)

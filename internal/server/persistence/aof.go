@@ -12,9 +12,11 @@ import (
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/logfile"
+	"vermilion/internal/base/simtime"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/aof"
+	"vermilion/internal/persist/datadir"
 	"vermilion/internal/server/engine"
 )
 
@@ -46,6 +48,8 @@ type aofState struct {
 	// This channel is closed when the most recently stopped log has finished with its files. It is nil if no log was
 	// stopped.
 	closed <-chan struct{}
+
+	commitMu simtime.Mutex // held while a rewrite is committed and recorded; needs no gate
 
 	waitRewrite bool  // appendonly is yes, but the log will start only with the next rewrite
 	repairCause error // the failed fsync because of which the AOF is being rewritten; see aof_repair.go
@@ -116,13 +120,13 @@ func (p *Persistence) Synced(offset int64) bool {
 	return a.Log != nil && !a.Initializing() && a.Log.Synced() >= min(offset, p.changes.File.End.Load())
 }
 
-// StartAOF opens the AOF for appending after the data has been loaded at startup. No command may be modifying data yet.
+// startAOF opens the AOF for appending after the data has been loaded at startup. No command may be modifying data yet.
 // If the directory holds AOF files that were not loaded, the new AOF is created in a staging directory. Once it is
 // complete, it replaces the old files, which are preserved under another name.
-func (p *Persistence) StartAOF() error {
+func (p *Persistence) startAOF(wasLoaded bool) error {
 	a := &p.AOF
 	w := p.Loaders[0]
-	if a.Set.HasOrphans() {
+	if a.Set.HasOrphans() || (a.Set.Exists() && !wasLoaded) {
 		a.Set.Stage(p.preservedAOFName())
 	}
 	a.Set.KeepHistory(p.cfg.AofDisableAutoGc)
@@ -144,7 +148,7 @@ func (p *Persistence) StartAOF() error {
 }
 
 // recordOrigin writes a marker next to the AOF. The marker names the backup (preload-file) that the AOF's data came
-// from; see OpenAtStart. recordOrigin does nothing if preload-file was not set.
+// from; see openAtStart. recordOrigin does nothing if preload-file was not set.
 func (p *Persistence) recordOrigin() error {
 	if p.preloadFile == "" {
 		return nil
@@ -229,9 +233,12 @@ func (p *Persistence) writeBase(w *keyspace.Worker, f fsys.File) error {
 	return err
 }
 
-// flushBeforeReplies flushes the AOF before the replies of an event loop iteration are sent. It runs without holding
-// the gate.
+// flushBeforeReplies flushes the journal and the AOF before the replies of an event loop iteration are sent. It runs
+// without holding the gate.
 func (p *Persistence) flushBeforeReplies(l *engine.Loop) {
+	if journal := p.journal.writer.Load(); journal != nil {
+		journal.AwaitWritten()
+	}
 	if !l.HoldsReplies() {
 		p.awaitLoggedWrites(l)
 	}
@@ -296,7 +303,7 @@ func (p *Persistence) stopAOF() {
 		return
 	}
 	log := a.Log
-	set := a.Set
+	set, dir := a.Set, p.dir
 	complete := !a.Initializing()
 	end := p.changes.Replicas.End.Load()
 	a.Log = nil
@@ -312,6 +319,7 @@ func (p *Persistence) stopAOF() {
 		} else if complete {
 			set.RecordEnd(end)
 		}
+		p.recordEndOfAOF(dir, set, datadir.Unordered)
 		p.clearLiveLog()
 	}()
 }
@@ -339,8 +347,9 @@ func (p *Persistence) PendingAOFCloses() (list []<-chan struct{}) {
 	return list
 }
 
-// CloseAOF flushes, syncs and closes the log, if any, at shutdown. The gate must be held exclusively.
-func (p *Persistence) CloseAOF() {
+// closeAOF flushes, syncs and closes the log, if any, at shutdown. saved is true if the RDB file has all writes. The
+// gate must be held exclusively.
+func (p *Persistence) closeAOF(saved bool) {
 	a := &p.AOF
 	if a.logClosing() {
 		<-a.closed
@@ -349,12 +358,17 @@ func (p *Persistence) CloseAOF() {
 		return
 	}
 	p.changes.AnnotateLineage()
+	order := datadir.Unordered
 	switch err := a.Log.Close(); { // aof.Log has already written any error to the server log
 	case err != nil:
 		a.writesLost.Store(a.Log.Acked() < p.changes.File.End.Load())
 	case !a.Initializing():
 		a.Set.RecordEnd(p.changes.Replicas.End.Load())
+		if saved {
+			order = datadir.SameData
+		}
 	}
+	p.recordEndOfAOF(p.dir, a.Set, order)
 	p.detachLog()
 }
 

@@ -204,7 +204,17 @@ func (r *replayer) selectDB(args [][]byte) (err error) {
 
 // loadAOF loads an append-only file. It writes nothing to the server log itself, because set.Load reports progress and
 // errors there.
-func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *Loading) aof.Outcome {
+func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *Loading) (outcome aof.Outcome) {
+	var lineage changelog.LineageReader
+	p.replay(workers, state, &lineage, func(h *aof.Handler) { outcome = set.Load(h, p.cfg.AofLoadTruncated) })
+	state.Stream.lineage = lineage.Lineage()
+	return outcome
+}
+
+// replay calls read with a handler that executes the commands of an append-only file or a journal.
+func (p *Persistence) replay(
+	workers []*keyspace.Worker, state *Loading, lineage *changelog.LineageReader, read func(*aof.Handler),
+) {
 	w := workers[0]
 	w.NoEvents = true
 	p.setExpiryMode(w, keyspace.ExpireKeep)
@@ -219,10 +229,8 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 		return p.cfg.KeyLoadDelay
 	}}
 	delay.Refresh()
-	var lineage changelog.LineageReader
-	defer func() { state.Stream.lineage = lineage.Lineage() }()
 	upgrader := annotationUpgrader{next: lineage.Annotation}
-	return set.Load(&aof.Handler{
+	read(&aof.Handler{
 		Start: func(total int64) { state.Total.Store(total) },
 		File: func(string) {
 			// Redis creates a client for each file, so consume a client ID to keep later IDs the same as in Redis
@@ -252,7 +260,7 @@ func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *L
 		Now:        time.Now,
 
 		MaxCorruptTail: p.cfg.AofLoadCorruptTailMaxSize,
-	}, p.cfg.AofLoadTruncated)
+	})
 }
 
 // embeddedCommandRunner returns two functions. run executes a command that is embedded between the keys of an RDB file.

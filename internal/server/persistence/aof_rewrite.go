@@ -13,6 +13,7 @@ import (
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/aof"
+	"vermilion/internal/persist/datadir"
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/protocol/replication"
 	"vermilion/internal/server/engine"
@@ -28,6 +29,8 @@ type rewrite struct {
 	logRewrite  *aof.Rewrite // the rewrite's state in package aof; nil if the rewrite runs while appendonly is off
 	initial     bool         // this is the initial rewrite of a newly enabled AOF
 	rdbPreamble bool         // aof-use-rdb-preamble
+
+	record *datadir.Dir // keeps the record of the AOF; nil for a backup
 
 	unowned bool // the rewrite replaces files that this server neither loaded nor wrote
 
@@ -87,6 +90,7 @@ func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 	r.BackgroundSave = p.beginSnapshot(p.newBaseEncoder(w))
 	a.Rewriting = r
 	p.log.Noticef("Background append only file rewriting started by pid %d", os.Getpid())
+	r.record = p.dir
 	go p.runRewrite(r, p.cfg.Dir())
 	return nil
 }
@@ -181,6 +185,7 @@ func (p *Persistence) finishRewrite(r *rewrite, err error) {
 		p.log.Warningf("Background AOF rewrite terminated by signal %d", 10)
 		return
 	}
+	p.makeRoom(err)
 	a.Failed = true
 	a.failures++
 	a.Limiter.Failed()
@@ -225,21 +230,37 @@ func (p *Persistence) writeRewrite(r *rewrite, dir string) error {
 func (p *Persistence) createRewrite(r *rewrite, dir string) (*File, error) {
 	file := &File{fs: p.engine.FS, dir: dir, tempName: tempRewrite(), incrementalSync: r.incrementalSync, base: true}
 	if err := file.create(); err != nil {
-		return nil, saveErrorf("Opening the temp file for AOF rewrite in rewriteAppendOnlyFile(): %s",
-			logfile.Strerror(err))
+		return nil, saveErrorf(err, "Opening the temp file for AOF rewrite in rewriteAppendOnlyFile()")
 	}
 	return file, nil
 }
 
 // commitRewrite installs the temporary file as the AOF base, unless the rewrite was canceled.
 func (p *Persistence) commitRewrite(r *rewrite) error {
+	if r.record != nil {
+		p.AOF.commitMu.Lock()
+		defer p.AOF.commitMu.Unlock()
+	}
 	if r.IsCanceled() {
 		return ErrCanceled
 	}
-	if r.logRewrite == nil {
-		return p.AOF.Set.ReplaceBase(tempRewrite(), r.rdbPreamble)
+	if r.record == nil {
+		return r.logRewrite.Commit(tempRewrite(), r.rdbPreamble)
 	}
-	return r.logRewrite.Commit(tempRewrite(), r.rdbPreamble)
+	if r.logRewrite == nil || r.initial {
+		p.reportRecordError(r.record.ForgetAOF())
+	}
+	var err error
+	order := datadir.Unordered
+	if r.logRewrite == nil {
+		err = p.AOF.Set.ReplaceBase(tempRewrite(), r.rdbPreamble)
+	} else {
+		err, order = r.logRewrite.Commit(tempRewrite(), r.rdbPreamble), p.orderOfNewAOF()
+	}
+	if err == nil {
+		p.recordAOF(r.record, p.AOF.Set, r.logRewrite != nil, order)
+	}
+	return err
 }
 
 // CancelRewrite cancels the running rewrite, if any. The gate must be held exclusively.

@@ -79,7 +79,7 @@ func (p *Persistence) createUnlessCanceled(b *BackgroundSave, dir string, increm
 	if b.IsCanceled() {
 		return nil, ErrCanceled
 	}
-	return p.CreateRDB(dir, tempBackgroundRDB(), incrementalSync)
+	return p.createRDB(dir, tempBackgroundRDB(), incrementalSync)
 }
 
 // installUnlessCanceled installs the file of b as the RDB file, unless b has been canceled.
@@ -89,5 +89,5 @@ func (p *Persistence) installUnlessCanceled(b *BackgroundSave, file *File, name 
 	if b.IsCanceled() {
 		return ErrCanceled
 	}
-	return p.installRDB(file, name)
+	return p.installRDB(file, name, b.point)
 }

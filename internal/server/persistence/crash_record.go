@@ -74,9 +74,9 @@ func (p *Persistence) ReadCrashRecord() {
 	c.record = c.found
 }
 
-// EvaluateCrashRecord is called once the files have been loaded, before anything is saved. loadedAOF says which kind
+// evaluateCrashRecord is called once the files have been loaded, before anything is saved. loadedAOF says which kind
 // of file that was, and preloaded that it was preload-file. The gate must be held exclusively.
-func (p *Persistence) EvaluateCrashRecord(loadedAOF, preloaded bool) {
+func (p *Persistence) evaluateCrashRecord(loadedAOF, preloaded bool) {
 	found, loaded := p.crash.found, p.restart.Loaded
 	p.restart.Empty = !p.engine.HasData() && !loaded.Known() && !preloaded
 	p.restart.Replicas, p.restart.ServedID = found.Replicas, found.ServedID
@@ -124,7 +124,7 @@ func (p *Persistence) RecordReplicas(count int) {
 	}
 	next.Replicas, next.ServedID = count, id
 	next.Stopped = false
-	p.recordAOF(&next)
+	p.noteAOFProgress(&next)
 	mustRetry := !c.failedAt.IsZero() && time.Since(c.failedAt) > time.Second
 	if next == c.record && !mustRetry {
 		c.mu.Unlock()
@@ -137,8 +137,8 @@ func (p *Persistence) RecordReplicas(count int) {
 	}()
 }
 
-// recordAOF sets the fields about the AOF. The caller must hold the gate and crash.mu.
-func (p *Persistence) recordAOF(r *crashRecord) {
+// noteAOFProgress sets the fields about the AOF. The caller must hold the gate and crash.mu.
+func (p *Persistence) noteAOFProgress(r *crashRecord) {
 	c := &p.crash
 	r.HasAOF = p.AOF.Enabled() && r.Replicas > 0
 	if !r.HasAOF {

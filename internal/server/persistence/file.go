@@ -12,11 +12,18 @@ import (
 )
 
 // saveError describes a failure to write a file, in the wording of Redis's log.
-type saveError string
+type saveError struct {
+	text  string
+	cause error
+}
 
-func (e saveError) Error() string { return string(e) }
+func (e saveError) Error() string { return e.text }
+func (e saveError) Unwrap() error { return e.cause }
 
-func saveErrorf(format string, args ...any) error { return saveError(fmt.Sprintf(format, args...)) }
+// saveErrorf returns a saveError whose text ends with that of cause.
+func saveErrorf(cause error, format string, args ...any) error {
+	return saveError{fmt.Sprintf(format, args...) + ": " + logfile.Strerror(cause), cause}
+}
 
 // File is an RDB file or AOF base file being written. It has a temporary name until all of its content is on disk.
 type File struct {
@@ -27,14 +34,23 @@ type File struct {
 	syncing         *fsys.SyncingWriter // writes to f if incrementalSync is set
 	incrementalSync bool                // rdb-save-incremental-fsync
 	base            bool                // the file is a new AOF base, not the RDB file
+	onError         func(error)         // is told of failed writes; may be nil
 }
 
-// CreateRDB creates a temporary RDB file named tempName in dir. Any goroutine may call it.
+// CreateRDB creates a temporary file named tempName in dir, for the snapshot of a master. Any goroutine may call it.
 func (p *Persistence) CreateRDB(dir, tempName string, incrementalSync bool) (*File, error) {
+	r, err := p.createRDB(dir, tempName, incrementalSync)
+	if err == nil {
+		r.onError = p.makeRoom // for the next attempt
+	}
+	return r, err
+}
+
+func (p *Persistence) createRDB(dir, tempName string, incrementalSync bool) (*File, error) {
 	r := &File{fs: p.engine.FS, dir: dir, tempName: tempName, incrementalSync: incrementalSync}
 	if err := r.create(); err != nil {
-		return nil, saveErrorf("Failed opening the temp RDB file %s (in server root dir %s) for saving: %s",
-			tempName, dir, logfile.Strerror(err))
+		return nil, saveErrorf(err, "Failed opening the temp RDB file %s (in server root dir %s) for saving",
+			tempName, dir)
 	}
 	p.tempDir.Store(&dir)
 	return r, nil
@@ -97,8 +113,8 @@ func (r *File) Rename(name string) error {
 	release := fsys.Hold(r.fs, filepath.Join(r.dir, name))
 	defer func() { go crash.Guarded(release)() }()
 	if err := r.fs.Rename(filepath.Join(r.dir, r.tempName), filepath.Join(r.dir, name)); err != nil {
-		return saveErrorf("Error moving temp DB file %s on the final destination %s (in server root dir %s): %s",
-			r.tempName, name, r.dir, logfile.Strerror(err))
+		return saveErrorf(err, "Error moving temp DB file %s on the final destination %s (in server root dir %s)",
+			r.tempName, name, r.dir)
 	}
 	if err := r.fs.SyncDir(r.dir); err != nil {
 		return r.writeError("fsyncFileDir", err)
@@ -118,10 +134,13 @@ func (r *File) Remove() {
 // writeError returns the error for a failed write. step is the name that Redis's log uses for the failed operation,
 // such as "fsync".
 func (r *File) writeError(step string, err error) error {
-	if r.base {
-		return saveErrorf("Write error writing append only file on disk: %s", logfile.Strerror(err))
+	if r.onError != nil {
+		r.onError(err)
 	}
-	return saveErrorf("Write error saving DB on disk(%s): %s", step, logfile.Strerror(err))
+	if r.base {
+		return saveErrorf(err, "Write error writing append only file on disk")
+	}
+	return saveErrorf(err, "Write error saving DB on disk(%s)", step)
 }
 
 // RemoveTemp removes the temporary snapshot files before an immediate exit. Any goroutine may call it.

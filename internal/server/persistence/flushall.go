@@ -31,7 +31,7 @@ func (p *Persistence) saveAfterFlush(w *keyspace.Worker) (written <-chan struct{
 		return nil
 	}, func() {})
 	b := &BackgroundSave{snapshotEncoder: saver, Began: time.Now(), dirty: p.dirty(), imports: p.cfg.ImportMode,
-		Done: make(chan struct{})}
+		point: p.markSave(w), Done: make(chan struct{})}
 	prev := p.saving
 	p.saving = b
 	go p.runSaveAfterFlush(b, prev, data, p.cfg.Dir(), p.cfg.Dbfilename)
@@ -59,7 +59,7 @@ func (p *Persistence) runSaveAfterFlush(b, prev *BackgroundSave, data []byte, di
 	}
 	p.EndSnapshot(b, func(*keyspace.Worker) {
 		if err == nil {
-			p.recordSave(b.dirty, b.imports, time.Now())
+			p.recordSave(b.point, b.dirty, b.imports)
 			p.log.Noticef("DB saved on disk")
 		} else {
 			p.log.Warningf("%v", err)

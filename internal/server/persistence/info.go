@@ -59,6 +59,7 @@ func (p *Persistence) InfoPersistence(i *infotext.Writer, changes int64, log Log
 	i.Num("rdb_last_cow_size", p.lastCopied)
 	i.Num("rdb_last_load_keys_expired", p.loaded.Expired)
 	i.Num("rdb_last_load_keys_loaded", p.loaded.Keys)
+	p.infoJournal(i)
 	p.infoAOF(i, log)
 	if p.backup.phase != backupIdle { // Redis 8.8 does not have this field, so it is shown only while there is a backup
 		i.Num("backup_in_progress", infotext.Flag(p.backup.active()))

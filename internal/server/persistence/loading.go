@@ -1,12 +1,12 @@
 package persistence
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
 	"os"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -17,6 +17,7 @@ import (
 	"vermilion/internal/base/version"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/aof"
+	"vermilion/internal/persist/datadir"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/protocol/replication"
@@ -35,6 +36,7 @@ type Loading struct {
 	// expired, if not nil, is called for each key that is skipped because it has expired. If the function is nil, such
 	// keys are recorded in Stream, so that their deletion can be sent to replicas later.
 	expired         func(db int, name []byte)
+	expiredAt       int64        // if not 0, the Unix time in milliseconds by which keys count as expired
 	savedUsedMemory atomic.Int64 // rdb_used_mem: memory usage in bytes when the file was saved
 	importMode      atomic.Bool  // the data was saved, or is loaded, in import-mode
 	reportsExpiry   atomic.Bool  // the data has an expiry stream
@@ -87,34 +89,29 @@ func (p *Persistence) SetLoading(state *Loading) {
 	}
 }
 
-// LoadRDBAtStart loads the RDB file, if there is one.
-func (p *Persistence) LoadRDBAtStart(state *Loading, path string) error {
-	p.knownFile = p.identify(path)
-	err := p.startFromRDB(state, path)
-	p.savedImportMode.Store(state.importMode.Load())
-	return err
-}
-
+// startFromRDB loads an RDB file at startup, if there is one.
 func (p *Persistence) startFromRDB(state *Loading, path string) error {
 	mode := loadData
 	if p.engine.IsReplica() {
 		mode = loadReplica
 	}
+	found, err := p.loadRDBAtStart(state, path, mode)
+	if found && err == nil {
+		p.Loaders[0].Exclusively(func() { p.continueFromRDB(&state.Stream) })
+	}
+	return err
+}
+
+func (p *Persistence) loadRDBAtStart(state *Loading, path string, mode loadMode) (found bool, err error) {
 	stats, found, err := p.loadRDB(path, p.Loaders, mode)
 	p.setLoadStats(p.Loaders[0], stats)
 	if err != nil {
 		p.logFatalLoadError(err)
-		return err
-	}
-	if found {
+	} else if found {
 		p.log.Noticef("DB loaded from disk: %.3f seconds", time.Since(state.Began).Seconds())
-		p.Loaders[0].Exclusively(func() { p.continueFromRDB(&state.Stream) })
 	}
-	return nil
+	return found, err
 }
-
-// LoadAOFAtStart loads the append-only file.
-func (p *Persistence) LoadAOFAtStart(state *Loading) error { return p.startFromAOF(state, p.AOF.Set) }
 
 func (p *Persistence) startFromAOF(state *Loading, set *aof.Set) error {
 	switch p.loadAOF(set, p.Loaders, state) {
@@ -148,7 +145,7 @@ func (p *Persistence) loadRDB(
 		state.expired = func(db int, name []byte) { workers[0].Log(db, []byte("DEL"), name) }
 	}
 	if info, err := f.Stat(); err == nil {
-		state.Total.Store(info.Size())
+		state.Total.Add(info.Size())
 	}
 	stats, err = p.loadFrom(f, state, workers, mode)
 	return stats, true, err
@@ -170,8 +167,9 @@ func (p *Persistence) loadFrom(
 	in io.Reader, state *Loading, workers []*keyspace.Worker, mode loadMode,
 ) (stats snapshot.Loaded, err error) {
 	for _, w := range workers {
+		before := w.NoEvents // set if a log follows
 		w.NoEvents = true
-		defer func() { w.NoEvents = false }()
+		defer func() { w.NoEvents = before }()
 	}
 	var guards []*keyspace.Worker
 	liveWorker := workers[0] // a worker of the live keyspace, whose gate protects the server's state
@@ -191,6 +189,7 @@ func (p *Persistence) loadFrom(
 	var empty atomic.Int64
 	skipper := invalidKeys{log: p.log}
 	state.importMode.Store(p.cfg.ImportMode && mode != loadReplica) // a replica takes the mode of its master
+	dropsExpired, now := mode != loadPreamble && mode != loadReplica, cmp.Or(state.expiredAt, p.space.Now().UnixMilli())
 	stats, err = snapshot.Load(space, in, snapshot.LoadOptions{
 		Invalid:      skipper.handler(p.cfg.RdbSkipInvalidKeys && mode != loadReplica),
 		Cfg:          p.cfg,
@@ -198,7 +197,8 @@ func (p *Persistence) loadFrom(
 		Guards:       guards,
 		Merge:        mode == loadMerge,
 		SkipChecksum: p.engine.Payloads.SkipChecksum,
-		DropExpired:  mode != loadPreamble && mode != loadReplica,
+		DropExpired:  dropsExpired,
+		Now:          now,
 		KeepExpired:  state.keepsExpired,
 		Progress:     state.Loaded.Store,
 		Function:     records.library,
@@ -218,6 +218,9 @@ func (p *Persistence) loadFrom(
 		return stats, err
 	}
 	skipper.finish(state)
+	if p.loadedAt = now; !dropsExpired || state.keepsExpired() {
+		p.loadedAt = 0
+	}
 	p.adoptImportMode(liveWorker, state.importMode.Load())
 	if stats.Empty != 0 {
 		p.log.Noticef("Done loading RDB, keys loaded: %d, keys expired: %d, empty keys skipped: %d.",
@@ -399,11 +402,17 @@ func CorruptionMessage(err error) string {
 func (p *Persistence) Reload(w *keyspace.Worker, save, flush, merge bool) error {
 	p.CancelBackup("debug reload executed")
 	p.CancelSave()
+	if p.wantsJournal() {
+		w.SplitUnit() // the file has the earlier writes of a transaction, or has discarded them
+		w.Commit()
+	}
 	if save {
 		if err := p.SaveNow(w); err != nil {
 			return errors.New("ERR")
 		}
 	}
+	p.followRDBPath()
+	p.stopJournal(lastPart)
 	if flush {
 		p.clearDataset(w, false)
 	}
@@ -411,10 +420,17 @@ func (p *Persistence) Reload(w *keyspace.Worker, save, flush, merge bool) error 
 	if merge {
 		mode = loadMerge
 	}
-	stats, found, err := p.loadRDB(filepath.Join(p.cfg.Dir(), p.cfg.Dbfilename), []*keyspace.Worker{w}, mode)
+	stats, found, err := p.loadRDB(p.dir.RDB, []*keyspace.Worker{w}, mode)
 	p.loaded = stats
 	if err != nil || !found {
+		p.DisownRDB()
 		return errors.New("ERR Error trying to load the RDB dump, check server logs")
+	}
+	if flush {
+		p.renameMu.Lock()
+		p.setKnownFile(p.dir.RDB)
+		p.renameMu.Unlock()
+		p.rebaseJournal(datadir.RDBIsLater)
 	}
 	p.log.Noticef("DB reloaded by DEBUG RELOAD")
 	return nil

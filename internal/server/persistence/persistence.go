@@ -1,7 +1,6 @@
 package persistence
 
 import (
-	"path/filepath"
 	"sync/atomic"
 	"time"
 
@@ -9,13 +8,14 @@ import (
 	"vermilion/internal/base/simtime"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/persist/datadir"
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/protocol/replication"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/engine/changelog"
 )
 
-// Persistence is the subsystem that manages the server's RDB file, AOF and backups. Unless noted otherwise, reading a
+// Persistence is the subsystem that manages the server's RDB file, journal, AOF and backups. Unless noted otherwise, reading a
 // field requires holding the gate, and writing one requires holding it exclusively.
 type Persistence struct {
 	engine  *engine.Engine
@@ -35,6 +35,7 @@ type Persistence struct {
 	saving          *BackgroundSave // the running snapshot for an RDB file or for replicas, or nil
 	queue           snapshotQueue
 	AOF             aofState
+	journal         journalState
 	backup          backup
 	backupSink      changelog.Sink  // feeds writes to the backup's log
 	failures        int64           // consecutive failed snapshots
@@ -42,7 +43,11 @@ type Persistence struct {
 	Snapshots       int64           // snapshots started since the statistics were reset
 	StartPause      time.Duration   // how long starting the latest snapshot blocked all clients
 
-	kept    keptCopy
+	dir        *datadir.Dir   // of the RDB file that the last snapshot was meant for
+	formerDirs []*datadir.Dir // see followRDBPath
+	received   *savePoint     // for the snapshot that Replace is loading
+
+	kept    keptCopies
 	crash   crashRecordFile
 	restart replication.Restart // see Restart
 	crashed bool                // the previous process was a master with replicas, and was not shut down
@@ -51,6 +56,7 @@ type Persistence struct {
 	MayBeRestored bool
 
 	loaded   snapshot.Loaded
+	loadedAt int64                   // see datadir.Snapshot.LoadedAt; used only by the goroutine that has loaded
 	Load     atomic.Pointer[Loading] // nil unless data is being loaded
 	Starting simtime.Mutex           // held during the initial load
 
@@ -59,7 +65,13 @@ type Persistence struct {
 	// guarded by renameMu.
 	knownFile    fileIdentity
 	receivedFile fileIdentity // the last snapshot of a master that became the RDB file; guarded like knownFile
-	skippedRDB   bool         // the server loaded preload-file instead of its RDB file; guarded like knownFile
+	// firstRDB is the last knownFile at firstRDBPath, the path at startup; guarded like knownFile.
+	firstRDB     fileIdentity
+	firstRDBPath string
+	// passedOver says what the server has done instead of loading its RDB file, if it has not saved since. It is
+	// guarded like knownFile.
+	passedOver string
+	disowned   bool // DisownRDB has been called since the last save; guarded like knownFile
 
 	tempDir atomic.Pointer[string] // directory of the last temporary file, or nil
 
@@ -91,11 +103,16 @@ func New(e *engine.Engine) *Persistence {
 	}
 	p.initPersistence()
 	p.watchAOFConfig()
+	p.cfg.OnChange(func() error {
+		p.journal.hasMoved, p.journal.retryAt = p.rdbPath() != p.dir.RDB, time.Time{}
+		return nil
+	}, "dir", "dbfilename")
 	for _, l := range e.Loops {
 		l.Ctx.FlushAll = func(w *keyspace.Worker, lazy bool) { p.flushAll(l, w, lazy) }
 	}
 	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, p.flushBeforeReplies)
-	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, p.tickQueue, p.tickAOF, p.tickBackup, p.tickKeptCopy)
+	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, p.tickJournal, p.tickQueue, p.tickAOF, p.tickBackup,
+		p.tickKeptCopy)
 	e.Hooks.StatsReset = append(e.Hooks.StatsReset, p.resetPersistenceStats)
 	e.Hooks.DiskError = p.diskErrorReply
 	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, func(delta time.Duration) {
@@ -114,6 +131,7 @@ func (p *Persistence) initPersistence() {
 	p.lastSave.Store(p.engine.Lifecycle.Started.Unix())
 	p.lastSaveSecs = -1
 	p.AOF.init()
+	p.dir, p.journal.nextPart = datadir.New(p.engine.FS, ""), 1
 	p.walkers, p.queue.ender = p.newWalkers(), p.space.NewWorker()
 	if !p.cfg.Sentinel { // a Sentinel has no data to load
 		p.SetLoading(&Loading{LoadState: engine.LoadState{Began: p.engine.Lifecycle.Started}})
@@ -165,7 +183,7 @@ func (p *Persistence) tickQueue(w *keyspace.Worker, now time.Time) {
 func (p *Persistence) ruleMayBeDue(now time.Time) bool {
 	savingFile := p.saving != nil && !p.saving.diskless
 	saveIsDue := !savingFile && !p.saveIsBackingOff(now) &&
-		(p.dueSaveRule(p.engine.RecentChanges(), now) >= 0 || p.FileRevivesImport())
+		(p.dueSaveRule(p.engine.RecentChanges(), now) >= 0 || p.FileRevivesImport() || p.journalNeedsSnapshot(now))
 	return saveIsDue || p.rewriteMayBeDue()
 }
 
@@ -181,6 +199,8 @@ func (p *Persistence) applyRules(w *keyspace.Worker) (done bool) {
 	} else if p.FileRevivesImport() {
 		p.log.Noticef("The import has ended, but the RDB file still records import-mode. Saving...")
 		p.StartSave(w)
+	} else if p.journalNeedsSnapshot(now) {
+		p.saveForJournal(w)
 	}
 	return true
 }
@@ -191,16 +211,12 @@ func (p *Persistence) FileRevivesImport() bool {
 	if !p.savedImportMode.Load() || p.cfg.ImportMode || p.cfg.Appendonly || p.engine.InGroup() {
 		return false
 	}
-	_, err := p.engine.FS.Stat(filepath.Join(p.cfg.Dir(), p.cfg.Dbfilename)) // a file for replicas may be deleted
+	_, err := p.engine.FS.Stat(p.rdbPath()) // a file for replicas may be deleted
 	return err == nil
 }
 
 // Saving returns the running snapshot for an RDB file or for replicas, or nil. The caller must hold the gate.
 func (p *Persistence) Saving() *BackgroundSave { return p.saving }
-
-// LoadedKeys returns the number of keys that the last load of an RDB file has read. The caller must hold the gate, or
-// be the one that loaded the file.
-func (p *Persistence) LoadedKeys() int64 { return p.loaded.Keys }
 
 // saveIsBackingOff reports whether the last BGSAVE failed too recently for the cron to start another.
 func (p *Persistence) saveIsBackingOff(now time.Time) bool {

@@ -10,17 +10,17 @@ import (
 	"vermilion/internal/persist/aof"
 )
 
-// OpenAtStart opens the AOF file set at startup. appendOnly is the value of the appendonly parameter at startup. The
+// openAtStart opens the AOF file set at startup. appendOnly is the value of the appendonly parameter at startup. The
 // gate must be held exclusively.
 //
-// OpenAtStart reports whether the server should restore the backup named by the preload-file parameter instead of
+// openAtStart reports whether the server should restore the backup named by the preload-file parameter instead of
 // loading its own files. In that case the AOF is not read at all, because it may hold the damaged data that the backup
-// is meant to replace. StartAOF later preserves the unread AOF under another name.
+// is meant to replace. startAOF later preserves the unread AOF under another name.
 //
 // The backup is not restored if the AOF was created from that same backup. If the server crashes after a restore, a
 // supervisor may restart it with the same parameters, including preload-file. Restoring the backup again would lose the
 // writes made since the first restore. This exception ends once the server has been started without preload-file.
-func (p *Persistence) OpenAtStart(appendOnly bool) (preload bool, err error) {
+func (p *Persistence) openAtStart(appendOnly bool) (preload bool, err error) {
 	if err = aof.RecoverStaged(p.aofLocation()); err != nil {
 		return false, err
 	}
@@ -51,17 +51,17 @@ func (p *Persistence) isSameFile(a, b string) bool {
 	return err == nil && (filepath.Clean(a) == filepath.Clean(b) || fsys.SameFile(first, second))
 }
 
-// LoadPreloadFile loads the file named by preload-file, which must exist. The file is not modified.
-func (p *Persistence) LoadPreloadFile(state *Loading) error {
+// loadPreloadFile loads the file named by preload-file, which must exist. The file is not modified.
+func (p *Persistence) loadPreloadFile(state *Loading) error {
 	kind, file, _ := strings.Cut(p.cfg.PreloadFile, ":")
 	if err := p.loadBackup(state, kind, file); err != nil {
 		p.log.Warningf("The preload-file %s can't be loaded: %s. Exiting.", file, logfile.Strerror(err))
 		return err
 	}
-	if rdbPath := filepath.Join(p.cfg.Dir(), p.cfg.Dbfilename); kind == "rdb" && p.isSameFile(file, rdbPath) {
-		p.knownFile = p.identify(rdbPath)
+	if kind == "rdb" && p.isSameFile(file, p.dir.RDB) {
+		p.setKnownFile(p.dir.RDB)
 	} else {
-		p.skippedRDB = true
+		p.passedOver = "has started from a backup"
 	}
 	p.log.Warningf("Loaded the data from the preload-file %s instead of the files in %s. "+
 		"Remove preload-file before the next start.", file, p.cfg.Dir())

@@ -1,6 +1,7 @@
 package persistence
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"time"
@@ -8,6 +9,8 @@ import (
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/persist/datadir"
+	"vermilion/internal/persist/journal"
 )
 
 // A save must not overwrite an RDB file that was put in place while the server was running, or that belongs to another
@@ -20,9 +23,12 @@ import (
 const shrinkFactor = 10
 
 // preservedName returns an unused file name in dir of the form name.kept-<Unix time>.
-func (p *Persistence) preservedName(dir, name string) string {
+func (p *Persistence) preservedName(dir, name string) string { return p.unusedName(dir, name+".kept-") }
+
+// unusedName returns an unused file name in dir that consists of prefix and a Unix time.
+func (p *Persistence) unusedName(dir, prefix string) string {
 	for at := time.Now().Unix(); ; at++ {
-		newName := fmt.Sprintf("%s.kept-%d", name, at)
+		newName := fmt.Sprintf("%s%d", prefix, at)
 		// Errors other than "not found" are ignored here, because they will recur when the name is used.
 		if _, err := p.engine.FS.Stat(filepath.Join(dir, newName)); err != nil {
 			return newName
@@ -50,22 +56,42 @@ func (p *Persistence) identify(path string) fileIdentity {
 func (p *Persistence) DisownRDB() {
 	p.renameMu.Lock()
 	defer p.renameMu.Unlock()
-	p.knownFile = fileIdentity{}
+	p.knownFile, p.firstRDB, p.disowned = fileIdentity{}, fileIdentity{}, true
+}
+
+// setKnownFile records that this server has loaded or written the file at path. After the initial load, the caller must
+// hold renameMu.
+func (p *Persistence) setKnownFile(path string) {
+	if p.knownFile = p.identify(path); path == p.firstRDBPath {
+		p.firstRDB = p.knownFile
+	}
+}
+
+// mayReplace reports whether a save to path would destroy nothing but an earlier snapshot of this server.
+func (p *Persistence) mayReplace(path string) bool {
+	p.renameMu.Lock()
+	defer p.renameMu.Unlock()
+	file := p.identify(path)
+	return file == fileIdentity{} || file == p.knownFile || file == p.firstRDB || p.passedOver != ""
 }
 
 // installSavedRDB gives a complete file its final name, making it the server's RDB file. If a canceled snapshot had
 // already begun to rename its own file, installSavedRDB waits for that rename.
-func (p *Persistence) installSavedRDB(file *File, name string) error {
+func (p *Persistence) installSavedRDB(file *File, name string, point *savePoint) error {
 	p.renameMu.Lock()
 	defer p.renameMu.Unlock()
-	return p.installRDB(file, name)
+	return p.installRDB(file, name, point)
 }
 
-// InstallReceivedRDB is installSavedRDB for the snapshot of a master.
+// InstallReceivedRDB is installSavedRDB for the snapshot of a master. It must be called by the Fill of a Replacement.
 func (p *Persistence) InstallReceivedRDB(file *File, name string) error {
 	p.renameMu.Lock()
 	defer p.renameMu.Unlock()
-	err := p.installRDB(file, name)
+	point := p.received
+	if path := filepath.Join(file.dir, name); path != point.dir.RDB { // the configuration has changed meanwhile
+		point = &savePoint{dir: datadir.New(p.engine.FS, path)}
+	}
+	err := p.installRDB(file, name, point)
 	if err == nil {
 		p.receivedFile = p.knownFile
 	}
@@ -75,7 +101,7 @@ func (p *Persistence) InstallReceivedRDB(file *File, name string) error {
 // RemoveReceivedRDB removes the RDB file in the background if it is still the one of InstallReceivedRDB. The caller
 // must hold the gate.
 func (p *Persistence) RemoveReceivedRDB() {
-	path := filepath.Join(p.cfg.Dir(), p.cfg.Dbfilename)
+	path := p.rdbPath()
 	go func() {
 		defer crash.Guard()
 		p.renameMu.Lock()
@@ -92,23 +118,45 @@ func (p *Persistence) RemoveReceivedRDB() {
 }
 
 // installRDB is installSavedRDB for callers that hold renameMu.
-func (p *Persistence) installRDB(file *File, name string) error {
+func (p *Persistence) installRDB(file *File, name string, point *savePoint) error {
 	if err := p.preserveUnownedFile(file, name); err != nil {
 		return err
 	}
-	p.changeCrashRecord(func(r *crashRecord) { r.NextRDB = p.identify(filepath.Join(file.dir, file.tempName)) })
-	if err := file.Rename(name); err != nil {
+	if err := p.preserveDisownedJournal(file, point); err != nil {
 		return err
 	}
-	p.knownFile = p.identify(filepath.Join(file.dir, name))
+	p.changeCrashRecord(func(r *crashRecord) { r.NextRDB = p.identify(filepath.Join(file.dir, file.tempName)) })
+	if err := p.renameRDB(file, name, point); err != nil {
+		return err
+	}
+	p.setKnownFile(filepath.Join(file.dir, name))
 	p.changeCrashRecord(func(r *crashRecord) { r.RDB, r.NextRDB = p.knownFile, p.knownFile })
-	p.skippedRDB = false
+	p.passedOver, p.disowned = "", false
 	return nil
+}
+
+// preserveDisownedJournal is preserveUnownedFile for the journal of a dataset that a failed load has discarded.
+func (p *Persistence) preserveDisownedJournal(file *File, point *savePoint) error {
+	dir := point.dir
+	if !p.disowned || !dir.IsClaimed() {
+		return nil
+	}
+	parts, _ := dir.List() // then they cannot be removed either
+	size := p.identify(dir.RDB).Size
+	for _, part := range parts {
+		if part < point.firstPart {
+			size += p.identify(dir.Path(part)).Size
+		}
+	}
+	if size < shrinkFactor*p.identify(filepath.Join(file.dir, file.tempName)).Size {
+		return nil
+	}
+	return p.setPartsAside(dir, 0, point.firstPart)
 }
 
 // preserveUnownedFile keeps the existing RDB file under another name before it is replaced. This applies only to an
 // unowned file, one that this server neither loaded nor wrote. Such a file is kept in two cases: if it is much larger
-// than its replacement, or if the server started from a backup (preload-file) and so never read the existing file.
+// than its replacement, or if the server has started from another file, which may lack its data.
 func (p *Persistence) preserveUnownedFile(file *File, name string) error {
 	path := filepath.Join(file.dir, name)
 	old, err := p.engine.FS.Stat(path)
@@ -116,36 +164,38 @@ func (p *Persistence) preserveUnownedFile(file *File, name string) error {
 		return nil
 	}
 	replacement, err := p.engine.FS.Stat(filepath.Join(file.dir, file.tempName))
-	if err != nil || (old.Size() < shrinkFactor*replacement.Size() && !p.skippedRDB) {
+	if err != nil || (old.Size() < shrinkFactor*replacement.Size() && p.passedOver == "") {
 		return nil // if Stat failed, the rename will report the problem
 	}
 	newName := p.preservedName(file.dir, name)
 	if err := p.engine.FS.Rename(path, filepath.Join(file.dir, newName)); err != nil {
-		return saveErrorf("Can't preserve the file %s, which this server never loaded, as %s: %s",
-			name, newName, logfile.Strerror(err))
+		return saveErrorf(err, "Can't preserve the file %s, which this server never loaded, as %s",
+			name, newName)
 	}
-	condition := "much less data"
-	if p.skippedRDB {
-		condition = "started from a backup"
-	}
-	p.log.Warningf("The file %s (%d bytes) was not written by this server, which has %s (%d bytes). It is kept as %s",
-		name, old.Size(), condition, replacement.Size(), newName)
+	p.log.Warningf("The file %s (%d bytes) was not written by this server, which %s (%d bytes). It is kept as %s",
+		name, old.Size(), cmp.Or(p.passedOver, "has much less data"), replacement.Size(), newName)
 	return nil
 }
 
-// RetireFiles renames the files from the time before this server joined a Raft group: its AOF and, if withRDB is set,
-// its RDB file. The group's data supersedes them, but a server that leaves the group would load them, and would even
+// RetireFiles renames the files from the time before this server joined a Raft group: its AOF, its journal and, if withRDB
+// is set, its RDB file. The group's data supersedes them, but a server that leaves the group would load them, and would even
 // prefer the AOF to a newer RDB file. w must be outside the gate, and no save may be running.
 func (p *Persistence) RetireFiles(w *keyspace.Worker, withRDB bool) {
 	var dir string
 	var names []string
+	var files journal.Files
 	w.Exclusively(func() {
+		files = p.dir.Files
 		p.clearPreloadFile()
 		dir, names = p.cfg.Dir(), []string{p.cfg.Appenddirname, p.cfg.Appendfilename}
 		if withRDB {
 			names = append(names, p.cfg.Dbfilename)
 		}
 	})
+	parts, _ := files.List() // the renames below report an unusable directory
+	for _, part := range parts {
+		names = append(names, filepath.Base(files.Path(part)))
+	}
 	for _, name := range names {
 		if _, err := p.engine.FS.Stat(filepath.Join(dir, name)); err != nil {
 			continue

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"vermilion/internal/keyspace"
+	"vermilion/internal/persist/datadir"
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/server/engine"
 )
@@ -65,6 +66,7 @@ func (p *Persistence) Replace(ctx context.Context, w *keyspace.Worker, r Replace
 	}
 	if r.Staged {
 		r.Retire()
+		p.stopJournal(lastPart)
 		p.space.ReplaceWith(w, staging)
 		state.staged.Commit()
 	} else {
@@ -72,6 +74,9 @@ func (p *Persistence) Replace(ctx context.Context, w *keyspace.Worker, r Replace
 	}
 	p.loaded = loaded
 	r.Adopt()
+	if p.received.size != 0 { // otherwise the journal starts with a snapshot of its own
+		p.rebaseJournal(datadir.RDBIsLater)
+	}
 	p.ChangeLoading(nil)
 	return nil
 }
@@ -109,6 +114,8 @@ func (p *Persistence) beginReplace(
 		r.Retire()
 		p.clearDataset(w, p.cfg.ReplicaLazyFlush)
 	}
+	p.followRDBPath()
+	p.received = p.pointWithoutJournal()
 	p.ChangeLoading(state)
 	return staging, nil
 }
@@ -130,6 +137,7 @@ func (p *Persistence) abandonReplace(w *keyspace.Worker, staging *keyspace.Space
 // clearDataset removes all keys and all other state of the dataset, before it is loaded again. w must hold the gate
 // exclusively.
 func (p *Persistence) clearDataset(w *keyspace.Worker, lazy bool) {
+	p.stopJournal(lastPart)
 	p.space.FlushAll(w, lazy)
 	p.engine.Hooks.Sections.Clear()
 }

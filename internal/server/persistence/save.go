@@ -42,6 +42,9 @@ type BackgroundSave struct {
 	canceled atomic.Bool // set by Cancel
 	isBGSAVE bool        // INFO reports it as a BGSAVE
 	diskless bool        // it goes to the sockets of replicas
+	point    *savePoint  // nil unless it is to become the RDB file
+	// forJournal is set if only the journal needs it; see saveForJournal.
+	forJournal bool
 	// walkers are the workers that traverse the keyspace; see walkers.go. If another worker is about to modify a key
 	// that they have not reached, that worker encodes the key first.
 	walkers []*keyspace.Worker
@@ -93,10 +96,11 @@ type snapshotEncoder interface {
 
 // save implements SAVE. It runs with the gate held exclusively.
 func (p *Persistence) save(s *engine.Session, c *command.Ctx) {
-	if p.saving != nil {
+	if p.savingOnRequest() {
 		c.Error("ERR Background save already in progress")
 		return
 	}
+	p.CancelSave()
 	p.saves++
 	if p.SaveNow(c.W) != nil {
 		c.Writer.Error("ERR")
@@ -104,6 +108,9 @@ func (p *Persistence) save(s *engine.Session, c *command.Ctx) {
 	}
 	c.OK()
 }
+
+// savingOnRequest reports whether a snapshot is running that Redis would run too. The caller must hold the gate.
+func (p *Persistence) savingOnRequest() bool { return p.saving != nil && !p.saving.forJournal }
 
 // bgsave implements BGSAVE [SCHEDULE|CANCEL]. It runs with the gate held exclusively.
 func (p *Persistence) bgsave(s *engine.Session, c *command.Ctx) {
@@ -113,8 +120,12 @@ func (p *Persistence) bgsave(s *engine.Session, c *command.Ctx) {
 		p.bgsaveCancel(c)
 	case len(c.Args) > 1 && !schedule:
 		c.Error(command.ErrSyntax)
-	case p.saving != nil:
+	case p.savingOnRequest():
 		c.Error("ERR Background save already in progress")
+	case p.saving != nil && !s.InMulti():
+		p.CancelSave()
+		p.Enqueue(forSave, p.startScheduledSave)
+		c.Status("Background saving started")
 	case p.MustQueue() && !schedule && !s.InMulti():
 		c.Error("ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in order to " +
 			"schedule a BGSAVE whenever possible.")
@@ -188,40 +199,52 @@ func (p *Persistence) SaveNow(w *keyspace.Worker) error {
 		p.log.Warningf("Not saving the DB: %v", errUncommitted)
 		return errUncommitted
 	}
-	file, err := p.CreateRDB(p.cfg.Dir(), tempRDB(), p.cfg.RdbSaveIncrementalFsync)
-	if err == nil {
-		saver := snapshot.NewSaver(p.space, w, p.cfg, p.FileInfo(), snapshot.Options(p.cfg, p.cfg.RdbVersion))
-		pace := pacer{enabled: p.cfg.RdbKeySaveDelay != 0}
-		setting := func() int { return p.cfg.RdbKeySaveDelay }
-		err = saver.All(w, file.Write, func() { pace.delay(setting, saver, func() bool { return false }) })
-		if err == nil {
-			err = file.Finish(saver)
-		}
-		if err == nil {
-			err = p.installSavedRDB(file, p.cfg.Dbfilename)
-		}
-		if err != nil {
-			file.Remove()
-		}
+	point, err := p.writeRDB(w)
+	if p.freeJournal(err) {
+		point, err = p.writeRDB(w)
 	}
 	if err != nil {
 		p.log.Warningf("%v", err)
 		return err
 	}
 	p.log.Noticef("DB saved on disk")
-	p.recordSave(p.dirty(), p.cfg.ImportMode, time.Now())
+	p.recordSave(point, p.dirty(), p.cfg.ImportMode)
 	return nil
+}
+
+// writeRDB is one attempt of SaveNow.
+func (p *Persistence) writeRDB(w *keyspace.Worker) (*savePoint, error) {
+	point := p.markSave(w)
+	file, err := p.createRDB(p.cfg.Dir(), tempRDB(), p.cfg.RdbSaveIncrementalFsync)
+	if err != nil {
+		return nil, err
+	}
+	saver := snapshot.NewSaver(p.space, w, p.cfg, p.FileInfo(), snapshot.Options(p.cfg, p.cfg.RdbVersion))
+	pace := pacer{enabled: p.cfg.RdbKeySaveDelay != 0}
+	setting := func() int { return p.cfg.RdbKeySaveDelay }
+	err = saver.All(w, file.Write, func() { pace.delay(setting, saver, func() bool { return false }) })
+	if err == nil {
+		err = file.Finish(saver)
+	}
+	if err == nil {
+		err = p.installSavedRDB(file, p.cfg.Dbfilename, point)
+	}
+	if err != nil {
+		file.Remove()
+	}
+	return point, err
 }
 
 var errUncommitted = errors.New("the Raft group has not committed the dataset")
 
 // recordSave records a successful save. changeCount is the dataset's change count (see dirty) when the save began,
 // and imports is whether the server was in import-mode then.
-func (p *Persistence) recordSave(changeCount int64, imports bool, at time.Time) {
+func (p *Persistence) recordSave(point *savePoint, changeCount int64, imports bool) {
+	p.finishPoint(point)
 	p.savedImportMode.Store(imports)
 	p.clearPreloadFile()
 	p.savedDirty = changeCount
-	p.lastSave.Store(at.Unix())
+	p.lastSave.Store(time.Now().Unix())
 	p.setSaveFailed(false)
 }
 
@@ -246,8 +269,9 @@ func (p *Persistence) StartSave(w *keyspace.Worker) {
 	p.withdraw(forSave)
 	p.lastSaveAttempt = time.Now().Unix()
 	p.saves++
+	point := p.markSave(w)
 	b := p.BeginRDB(w, snapshot.Options(p.cfg, p.cfg.RdbVersion))
-	p.saving, b.isBGSAVE = b, true
+	p.saving, b.isBGSAVE, b.point = b, true, point
 	p.log.Noticef("Background saving started by pid %d", os.Getpid())
 	go p.runSave(b, p.cfg.Dir(), p.cfg.Dbfilename, p.cfg.RdbSaveIncrementalFsync)
 }
@@ -478,12 +502,18 @@ func (p *Persistence) finishSave(w *keyspace.Worker, b *BackgroundSave, err erro
 	}
 	switch {
 	case err == nil:
-		p.recordSave(b.dirty, b.imports, time.Now())
+		p.recordSave(b.point, b.dirty, b.imports)
 		p.log.Noticef("DB saved on disk")
 		p.log.Noticef("Background saving terminated with success")
 	case errors.Is(err, ErrCanceled):
 		// The message is Redis's. Redis cancels a save by sending signal 10 (SIGUSR1) to its child process.
 		p.log.Warningf("Background saving terminated by signal %d", 10)
+	case b.forJournal:
+		p.log.Warningf("%v", err)
+		p.postponeJournal(err)
+	case p.freeJournal(err):
+		p.log.Warningf("%v. Trying again without the journal.", err)
+		p.Enqueue(forSave, p.startScheduledSave)
 	default:
 		p.setSaveFailed(true)
 		p.log.Warningf("%v", err)

@@ -81,7 +81,7 @@ func StartEmpty(t testing.TB, loops int, configure func(*config.Config), prepare
 	cfg.IoThreadsAlwaysActive = true                // a test's load is too light to activate them
 	cfg.SearchTimeout = int(Timeout.Milliseconds()) // so that a busy machine does not change the replies
 	cfg.Port = 0
-	cfg.Save = nil
+	cfg.Save, cfg.Journal = nil, false // so that a test that sets save rules gets no other snapshots
 	cfg.Unixsocket = filepath.Join(dir, "s")
 	cfg.EnableDebugCommand = config.ProtectionYes
 	cfg.Host.Getwd = func() (string, error) { return dir, nil }

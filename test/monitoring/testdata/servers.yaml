@@ -202,6 +202,7 @@ tests:
       - {series: 'redis_aof_last_write_status{job="shop",instance="b"}', values: 1x4 0x5}
       - {series: 'redis_aof_last_bgrewrite_status{job="shop",instance="c"}', values: 1x4 0x5}
       - {series: 'redis_rdb_last_bgsave_status{job="shop",instance="d"}', values: 1x4 0x5}
+      - {series: 'vermilion_journal_last_write_status{job="shop",instance="f"}', values: 1x4 0x5}
       # The Raft log has an alert of its own.
       - {series: 'redis_aof_last_write_status{job="shop",instance="e"}', values: 1x4 0x5}
       - {series: 'vermilion_raft_log_write_status{job="shop",instance="e"}', values: 1x4 0x5}
@@ -225,6 +226,10 @@ tests:
           - exp_labels: {job: shop, instance: d, severity: critical}
             exp_annotations:
               summary: d of shop cannot save its data.
+              runbook_url: docs/operations/alerts.md#vermilionsavefailed
+          - exp_labels: {job: shop, instance: f, severity: critical}
+            exp_annotations:
+              summary: f of shop cannot save its data.
               runbook_url: docs/operations/alerts.md#vermilionsavefailed
 
   - name: slow commands, unless they are rare or the server is idle

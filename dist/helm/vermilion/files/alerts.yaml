@@ -134,6 +134,7 @@ groups:
           redis_rdb_last_bgsave_status{job!=""} == 0
           or (redis_aof_last_write_status{job!=""} == 0 unless vermilion_raft_log_write_status{job!=""})
           or redis_aof_last_bgrewrite_status{job!=""} == 0
+          or vermilion_journal_last_write_status{job!=""} == 0
         for: 1m
         labels: {severity: critical}
         annotations:

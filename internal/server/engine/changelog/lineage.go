@@ -90,7 +90,7 @@ func (c *Log) BeginTimeline() {
 	c.AnnotateLineage()
 }
 
-// The append-only file of a replicated dataset records the lineage in annotations, which Redis ignores:
+// The append-only file and the journal of a replicated dataset record the lineage in annotations, which Redis ignores:
 //
 //	#LINEAGE:<lineage>    at the start and the end of a file, and when the replication ID changes
 //	#OFFSET:<LastWrite>   after writes
@@ -113,22 +113,28 @@ type annotations struct {
 	buf       []byte
 }
 
-// AnnotateLineage appends the lineage, if there is one, to the append-only file. The caller must be inside the gate.
+// AnnotateLineage appends the lineage, if there is one, to the append-only file and the journal. The caller must be
+// inside the gate.
 func (c *Log) AnnotateLineage() {
+	c.annotateLineage(&c.File)
+	c.annotateLineage(&c.Journal)
+}
+
+func (c *Log) annotateLineage(file *Sink) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	l := c.Lineage()
-	c.annotated = annotations{active: c.File.dst != nil && l.Known(), lastWrite: l.LastWrite}
-	if c.annotated.active {
-		// File.End stays, because WAITAOF must not wait for a sync that no write asks for.
-		c.File.dst.Append([]byte(lineagePrefix + l.String() + "\r\n"))
+	file.annotated = annotations{active: file.dst != nil && l.Known(), lastWrite: l.LastWrite}
+	if file.annotated.active {
+		// End stays, because WAITAOF must not wait for a sync that no write asks for.
+		file.dst.Append([]byte(lineagePrefix + l.String() + "\r\n"))
 	}
 }
 
-// AnnotateOffset brings the annotations of a replica's append-only file up to date. w is the worker that applies the
-// master's stream, and must be between two commands.
+// AnnotateOffset brings the annotations of a replica's files up to date. w is the worker that applies the master's
+// stream, and must be between two commands.
 func (c *Log) AnnotateOffset(w *keyspace.Worker) {
-	if c.File.dst == nil {
+	if c.File.dst == nil && c.Journal.dst == nil {
 		return
 	}
 	w.Commit()
@@ -139,17 +145,19 @@ func (c *Log) AnnotateOffset(w *keyspace.Worker) {
 
 // annotateOffset is AnnotateOffset for callers that hold mu.
 func (c *Log) annotateOffset() {
-	a := &c.annotated
-	if !a.active || a.commands == 0 {
-		return
+	for _, file := range [...]*Sink{&c.File, &c.Journal} {
+		a := &file.annotated
+		if !a.active || a.commands == 0 {
+			continue
+		}
+		lastWrite := c.lastWrite.Load()
+		if lastWrite != a.lastWrite+a.commands {
+			a.buf = strconv.AppendInt(append(a.buf[:0], offsetPrefix...), lastWrite, 10)
+			a.buf = append(a.buf, "\r\n"...)
+			file.End.Store(file.dst.Append(a.buf))
+		}
+		a.lastWrite, a.commands = lastWrite, 0
 	}
-	lastWrite := c.lastWrite.Load()
-	if lastWrite != a.lastWrite+a.commands {
-		a.buf = strconv.AppendInt(append(a.buf[:0], offsetPrefix...), lastWrite, 10)
-		a.buf = append(a.buf, "\r\n"...)
-		c.File.End.Store(c.File.dst.Append(a.buf))
-	}
-	a.lastWrite, a.commands = lastWrite, 0
 }
 
 // LastWriteInFile returns the Lineage.LastWrite that a reader finds in a master's append-only file, if the file reaches
@@ -157,7 +165,7 @@ func (c *Log) annotateOffset() {
 func (c *Log) LastWriteInFile() (lastWrite, end int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.annotated.lastWrite, c.File.End.Load()
+	return c.File.annotated.lastWrite, c.File.End.Load()
 }
 
 // A LineageReader reconstructs the lineage from an append-only file. The zero value is ready to use.

@@ -18,6 +18,7 @@ import (
 // the worker commits the buffer, it is passed to every sink, which selects the commands that it needs.
 //
 //	handler ── keyspace.Hooks.Log ── Worker.Record ──┬──> aof.Log              the append-only file
+//	                                                 ├──> aof.Log              the journal
 //	                                                 ├──> aof.Log              a backup in progress
 //	                                                 └──> replication.Stream   replicas
 //
@@ -35,6 +36,7 @@ type Log struct {
 	earlierFiles int64 // see DurableEnd
 
 	File     Sink // the append-only file
+	Journal  Sink // the journal
 	Replicas Sink // the replicas, through Stream
 
 	resumable atomic.Bool // see SetResumable
@@ -43,7 +45,6 @@ type Log struct {
 	lastAddition atomic.Int64 // see LastAddition
 	gap          atomic.Int64 // see replication.Lineage
 	ownsGap      atomic.Bool  // gap was chosen on the current timeline, and not inherited
-	annotated    annotations  // guarded by mu
 
 	// Committer is nil if every write is committed at once. It must be set before the server starts.
 	Committer Committer
@@ -71,7 +72,8 @@ type Sink struct {
 	DB      int          // the sink's selected database, or -1; guarded by Log.mu
 	End     atomic.Int64 // offset of the end of the last unit
 
-	dst appender
+	dst       appender
+	annotated annotations // guarded by Log.mu
 }
 
 // Committer decides when writes are committed. It is the only reader of uncommitted writes, and reports its progress
@@ -90,7 +92,7 @@ type appender interface {
 	Append(units []byte) (end int64)
 }
 
-// ForFile is the Sink.Accepts filter for the append-only file and for backups.
+// ForFile is the Sink.Accepts filter for the append-only file, the journal and backups.
 func ForFile(target keyspace.LogTarget, _ []byte) bool {
 	return target == keyspace.ToAll || target == keyspace.ToAOF
 }
@@ -108,7 +110,8 @@ func (c *Log) Offsets() Offsets { return Offsets{c.File.End.Load(), c.Replicas.E
 func New(space *keyspace.Space, backlog int64) *Log {
 	c := &Log{
 		space: space, Stream: replication.NewStream(backlog), IsMaster: true,
-		File: Sink{Accepts: ForFile, DB: -1}, Replicas: Sink{Accepts: forReplicas, DB: -1},
+		File: Sink{Accepts: ForFile, DB: -1}, Journal: Sink{Accepts: ForFile, DB: -1},
+		Replicas: Sink{Accepts: forReplicas, DB: -1},
 	}
 	space.Hooks.Commit = c.commit
 	return c
@@ -166,7 +169,7 @@ func (c *Log) commit(r *keyspace.Record) (durableOffset int64) {
 	if c.Replicating {
 		c.noteWrites(r)
 		c.annotateOffset()
-	} else if c.IsMaster {
+	} else if c.IsMaster && (len(c.sinks) > 1 || c.Journal.dst == nil) { // as in Redis, which has no journal
 		c.Replicas.End.Store(c.Stream.Skip(int64(len(r.Commands))))
 	}
 	if end := c.DurableEnd(); end != before {
@@ -197,9 +200,7 @@ func (c *Log) deliver(sink *Sink, r *keyspace.Record) {
 	if len(units) != 0 {
 		sink.End.Store(sink.dst.Append(units))
 	}
-	if sink == &c.File {
-		c.annotated.commands += int64(len(units))
-	}
+	sink.annotated.commands += int64(len(units))
 }
 
 // filter returns those commands of r that the sink accepts, with SELECT commands inserted as needed. As in Redis, the
@@ -306,7 +307,20 @@ func (c *Log) SetAOF(f *aof.Log) {
 	} else {
 		c.Attach(&c.File, f)
 	}
-	c.AnnotateLineage()
+	c.annotateLineage(&c.File)
+}
+
+// SetJournal attaches f as the journal, or detaches the journal if f is nil. It must be called again when the journal
+// begins a new part, which cannot rely on the previous one for its database and lineage. Journal.End is 0 until
+// the next write. The gate must be held exclusively.
+func (c *Log) SetJournal(f *aof.Log) {
+	c.Journal.End.Store(0)
+	if f == nil {
+		c.Attach(&c.Journal, nil)
+	} else {
+		c.Attach(&c.Journal, f)
+	}
+	c.annotateLineage(&c.Journal)
 }
 
 // SetIsMaster sets whether the replication stream consists of this server's own writes from now on. If so, the first

@@ -79,6 +79,14 @@ const rules = [
 	},
 	{
 		bad: true,
+		find: (info) =>
+			info.journal_last_write_status === 'err' && [
+				'The journal cannot be written.',
+				'Check the log. A crash now loses the writes since the last save.',
+			],
+	},
+	{
+		bad: true,
 		// The Raft log has a check of its own.
 		find: (info) =>
 			!info.raft_group &&

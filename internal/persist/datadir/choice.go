@@ -1,0 +1,50 @@
+package datadir
+
+// A Choice says which files to load at startup.
+type Choice struct {
+	AOF bool // load the AOF, and not the RDB file
+	// Reason says why the files overrule appendonly. It is empty if they do not.
+	Reason string
+	// Snapshot describes the RDB file, if that is the one that the server has left.
+	Snapshot
+}
+
+// Choose applies the rule of docs/operations/persistence.md: a file that an operator has put in place wins, and
+// otherwise the later data of one history. Where the files do not tell, appendonly decides. aofPaths is the result of
+// aof.Set.Paths, or nil if there is no AOF.
+func (d *Dir) Choose(aofPaths []string, appendOnly bool) (c Choice) {
+	r := &d.record
+	rdb := identify(d.FS, d.RDB)
+	ownsRDB := false
+	for _, e := range []entry{r.RDB, r.NextRDB} {
+		if d.IsClaimed() && rdb.is(e.File, d.isOriginal) {
+			c.Snapshot, ownsRDB = e.Snapshot, true
+		}
+	}
+	c.AOF = appendOnly && aofPaths != nil
+	if aofPaths == nil || r.AOF == (aofFiles{}) {
+		c.Order = Unordered
+		return c
+	}
+	aof, modified := identifyAOF(d.FS, aofPaths)
+	ownsAOF := aof.First.is(r.AOF.First, d.isOriginal) && (aof.Size == r.AOF.Size || r.AOF.Size == growing)
+	choose := func(useAOF bool, reason string) {
+		if c.AOF = useAOF; useAOF != appendOnly {
+			c.Reason = reason
+		}
+	}
+	const later, placed = "it has the later data", "it has been put in place since this server last ran"
+	switch {
+	case ownsRDB && ownsAOF && (c.Order == AOFIsLater || c.Order == RDBIsLater):
+		choose(c.Order == AOFIsLater, later)
+	case ownsRDB && !ownsAOF && (d.isOriginal || c.Order == AOFIsLater):
+		choose(true, placed)
+	// A file that has appeared while the AOF was in use is no restore, but a download or another server's save.
+	case ownsAOF && !ownsRDB && d.isOriginal && max(rdb.ModTime, rdb.Born) > modified:
+		choose(false, placed)
+	}
+	if !ownsAOF {
+		c.Order = Unordered
+	}
+	return c
+}

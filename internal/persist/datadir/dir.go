@@ -1,0 +1,229 @@
+package datadir
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"math"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+
+	"vermilion/internal/base/formats"
+	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/simtime"
+	"vermilion/internal/persist/journal"
+)
+
+const signature = "VERMILION-STATE\n"
+
+// A Dir keeps the record of one RDB file, and removes the parts of the journal that the record no longer needs. It
+// does so only while it is claimed. After Choose, it is safe for concurrent use.
+type Dir struct {
+	journal.Files
+	isOriginal bool // the record that Open has found is not a copy
+
+	claimed atomic.Bool   // lock is not nil
+	mu      simtime.Mutex // held while the files are changed; guards the fields below
+	lock    fsys.File
+	record  record
+}
+
+// New returns a Dir that is not claimed.
+func New(files fsys.FS, rdbPath string) *Dir {
+	return &Dir{Files: journal.Files{FS: files, RDB: rdbPath}}
+}
+
+func (d *Dir) path() string { return d.RDB + ".state" }
+
+// IsClaimed reports whether this server keeps the record. It does not wait for the disk.
+func (d *Dir) IsClaimed() bool { return d.claimed.Load() }
+
+// Open claims and reads the record of an earlier process, if there is one. It returns fsys.ErrLocked if another server
+// is using it.
+func (d *Dir) Open() error {
+	if err := d.takeLock(os.O_RDONLY); err != nil {
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+		return err
+	}
+	content, err := io.ReadAll(io.LimitReader(d.lock, 512))
+	if fields, ok := bytes.CutPrefix(content, []byte(signature)); ok && len(fields) >= 8 {
+		if err := formats.State.Check(fmt.Sprint(binary.LittleEndian.Uint64(fields))); err != nil {
+			return fmt.Errorf("%s: %w", d.path(), err)
+		}
+		_, _ = binary.Decode(fields, binary.LittleEndian, &d.record) // after a power failure, a new file may be short
+	}
+	d.isOriginal = d.record.Born != 0 && d.record.Born == d.FS.BirthTime(d.path())
+	return err
+}
+
+// Claim makes sure that this server is the one that keeps the record. It returns fsys.ErrLocked if another one does.
+// isNew is true if that has changed with this call.
+func (d *Dir) Claim() (isNew bool, err error) {
+	if d.IsClaimed() {
+		return false, nil
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.IsClaimed() {
+		return false, nil
+	}
+	if err := d.takeLock(os.O_WRONLY | os.O_CREATE); err != nil {
+		return false, err
+	}
+	d.record.RDB.File = identify(d.FS, d.RDB)
+	d.record.NextRDB = d.record.RDB
+	return true, nil
+}
+
+func (d *Dir) takeLock(flag int) error {
+	f, err := d.FS.OpenFile(d.path(), flag, fsys.DataFileMode)
+	if err != nil {
+		return err
+	}
+	if err := f.Lock(); errors.Is(err, fsys.ErrLocked) { // a file system without locks must not cost the journal
+		_ = f.Close() // nothing was written
+		return err
+	}
+	d.lock = f
+	d.claimed.Store(true)
+	return nil
+}
+
+// Adopt describes the current RDB file, which is the base of the dataset or has been passed over for the AOF. An Order
+// other than Unordered must come from Choose.
+func (d *Dir) Adopt(s Snapshot) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	next := d.record
+	next.RDB = entry{identify(d.FS, d.RDB), s}
+	next.NextRDB = next.RDB
+	if s.Order == Unordered {
+		next.AOF = aofFiles{}
+	}
+	return d.write(next, true)
+}
+
+// Install calls rename, which must make the file temp the RDB file, and returns its error. recordErr is set if the
+// record could not be written, so that no journal can continue the file.
+func (d *Dir) Install(temp string, s Snapshot, rename func() error) (recordErr, err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.IsClaimed() {
+		_ = d.FS.Remove(d.path()) // usually there is none; another server would take this file for a restore
+		return nil, rename()
+	}
+	next := d.record
+	if next.AOF.Size == growing { // even if it has started after the snapshot
+		s.Order = AOFIsLater
+	}
+	next.NextRDB = entry{identify(d.FS, temp), s}
+	recordErr = d.write(next, true)
+	if err = rename(); err == nil && recordErr == nil {
+		next.RDB = next.NextRDB
+		recordErr = d.write(next, false) // the synced record is true as well
+	}
+	return recordErr, err
+}
+
+// ForgetAOF must be called before an AOF that is not in use is replaced, which would otherwise look like a restore.
+func (d *Dir) ForgetAOF() error {
+	return d.change(func(r *record) { r.AOF, r.RDB.Order, r.NextRDB.Order = aofFiles{}, Unordered, Unordered })
+}
+
+// RecordAOF describes an AOF that this server has written. inUse is true if it gets all further writes. Unless order is
+// Unordered, it replaces the Order of the RDB file. The files must not be replaced during the call.
+func (d *Dir) RecordAOF(paths []string, inUse bool, order Order) error {
+	return d.change(func(r *record) {
+		if r.AOF, _ = identifyAOF(d.FS, paths); inUse {
+			r.AOF.Size = growing
+		}
+		if order != Unordered {
+			r.RDB.Order, r.NextRDB.Order = order, order
+		}
+	})
+}
+
+// AOFIsInUse reports whether the record says that an AOF gets all writes.
+func (d *Dir) AOFIsInUse() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.record.AOF.Size == growing
+}
+
+func (d *Dir) change(change func(*record)) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	next := d.record
+	change(&next)
+	return d.write(next, true)
+}
+
+// RemoveParts removes the parts of the journal whose numbers are at least from, and less than to.
+func (d *Dir) RemoveParts(from, to int64) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.IsClaimed() {
+		return nil
+	}
+	return d.Remove(from, to)
+}
+
+// Close ends the claim. If discardsJournal is set, it removes the journal first.
+func (d *Dir) Close(discardsJournal bool) (err error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if !d.IsClaimed() {
+		return nil
+	}
+	next := d.record
+	if discardsJournal {
+		err = d.Remove(0, math.MaxInt64)
+		next.RDB.Journal, next.NextRDB.Journal = journal.Position{}, journal.Position{}
+	}
+	if next.isEmpty() {
+		err = errors.Join(err, d.remove())
+	} else if discardsJournal {
+		err = errors.Join(err, d.write(next, true))
+	}
+	d.claimed.Store(false)
+	d.record = record{}
+	return errors.Join(err, d.lock.Close())
+}
+
+// write replaces the record, or else tries to remove it. The caller must hold mu.
+func (d *Dir) write(next record, sync bool) error {
+	if !d.IsClaimed() {
+		return nil
+	}
+	f, err := d.FS.OpenFile(d.path(), os.O_WRONLY|os.O_CREATE, fsys.DataFileMode)
+	if err == nil {
+		next.Version, next.Born = int64(formats.State.Version), d.FS.BirthTime(d.path())
+		content, _ := binary.Append([]byte(signature), binary.LittleEndian, &next) // all fields have a fixed size
+		if _, err = f.Write(content); err == nil && sync {
+			err = f.Sync()
+		}
+		if err == nil && (d.record.Version == 0 || d.record.Born != next.Born) { // the file is new
+			err = d.FS.SyncDir(filepath.Dir(d.RDB))
+		}
+		err = errors.Join(err, f.Close())
+	}
+	d.record = next
+	if err != nil {
+		d.record.Version = 0
+		_ = d.remove() // a directory that allows no removal allows no other change either
+	}
+	return err
+}
+
+func (d *Dir) remove() error {
+	if err := d.FS.Remove(d.path()); !errors.Is(err, fs.ErrNotExist) {
+		return errors.Join(err, d.FS.SyncDir(filepath.Dir(d.RDB)))
+	}
+	return nil
+}

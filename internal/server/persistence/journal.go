@@ -1,0 +1,337 @@
+package persistence
+
+import (
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"sync/atomic"
+	"syscall"
+	"time"
+
+	"vermilion/internal/base/crash"
+	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/keyspace"
+	"vermilion/internal/observe/infotext"
+	"vermilion/internal/persist/datadir"
+	"vermilion/internal/persist/journal"
+)
+
+// journalState is the state of the journal, which holds the writes since the last snapshot. The journal never makes a
+// command fail: if it cannot be written, it stops, and starts again with the next snapshot.
+//
+// Unless noted otherwise, reading a field requires holding the gate, and writing one requires holding it exclusively.
+type journalState struct {
+	writer   atomic.Pointer[journal.Writer] // nil while the journal is stopped; may be read without the gate
+	closed   <-chan struct{}                // closed when no stopped writer uses its files any more; may be nil
+	nextPart int64                          // higher than the number of any part
+	hasMoved bool                           // dir or dbfilename has changed since the last snapshot began
+	written  bool                           // this process has had a writer
+
+	firstPart int64 // of writer
+	hasBase   bool  // the RDB file is the base of writer; otherwise a running snapshot will be
+	start     int64 // the position in writer at which the base ends; negative after a replay
+	baseSize  int64
+
+	err     error // why the journal has stopped although it is wanted, or nil
+	retryAt time.Time
+	delay   time.Duration // from the last failure to retryAt
+	// yields is set after the journal has given its space to a snapshot, which must not start it again.
+	yields bool
+	// needsRoom is set, by any goroutine, if another file has found the disk full.
+	needsRoom atomic.Bool
+}
+
+const (
+	// maxJournalBacklog is the number of bytes that may wait in memory for a stalled disk.
+	maxJournalBacklog = 64 << 20
+	// After a failure, the journal asks for a snapshot at intervals that double within this range.
+	minJournalDelay, maxJournalDelay = 5 * time.Second, 5 * time.Minute
+)
+
+// wantsJournal reports whether the configuration asks for a journal. One that runs stays until the AOF that replaces it
+// is complete. The caller must hold the gate.
+func (p *Persistence) wantsJournal() bool {
+	awaitsAOF := p.journal.writer.Load() != nil && p.AOF.Initializing()
+	return p.cfg.Journal && len(p.cfg.Save) != 0 && (!p.cfg.Appendonly || awaitsAOF) &&
+		!p.engine.InGroup() && !p.cfg.Sentinel
+}
+
+// newJournal returns the position at which to start a journal that continues no other. ok is false if there can be
+// none. The gate must be held exclusively.
+func (p *Persistence) newJournal() (at journal.Position, ok bool) {
+	if !p.wantsJournal() {
+		return at, false
+	}
+	if err := p.claim(p.dir); err != nil {
+		p.failJournal(err)
+		return at, false
+	}
+	return journal.Position{ID: rand.Uint64(), Part: p.journal.nextPart}, true
+}
+
+// startJournal sends all further writes to a new part. See journal.NewWriter for the arguments. The gate must be held
+// exclusively.
+func (p *Persistence) startJournal(at journal.Position, previous int64) {
+	j := &p.journal
+	writer := journal.NewWriter(p.dir.Files, at, previous, time.Now())
+	j.firstPart, j.nextPart, j.hasBase, j.written = at.Part, at.Part+1, false, true
+	j.writer.Store(writer)
+	p.changes.SetJournal(writer.Log)
+}
+
+// cutJournal lets a part of the journal begin now, for a snapshot, and starts the journal if necessary. It returns nil
+// if there is no journal. The gate must be held exclusively.
+func (p *Persistence) cutJournal() *journal.Writer {
+	j := &p.journal
+	p.stopUnfitJournal()
+	if writer := j.writer.Load(); writer == nil && !j.yields {
+		if at, ok := p.newJournal(); ok {
+			p.startJournal(at, 0)
+		}
+	} else if writer != nil && p.changes.Journal.End.Load() != 0 { // otherwise the last part has no write yet
+		writer.Cut()
+		j.nextPart++
+		p.changes.SetJournal(writer.Log)
+	}
+	j.yields = false
+	return j.writer.Load()
+}
+
+// setJournalBase records that the RDB file is the base of the running journal. The gate must be held exclusively.
+func (p *Persistence) setJournalBase(start, size int64) {
+	j := &p.journal
+	if j.hasBase {
+		j.delay = 0 // it has worked from one snapshot to the next
+	}
+	if j.err != nil {
+		p.log.Noticef("The journal protects writes again")
+	}
+	j.hasBase, j.start, j.baseSize, j.err = true, start, size, nil
+}
+
+// rebaseJournal starts the journal anew after the dataset has been loaded from the RDB file. The gate must be held
+// exclusively.
+func (p *Persistence) rebaseJournal(order datadir.Order) {
+	at, ok := p.newJournal()
+	if !ok {
+		return
+	}
+	if err := p.dir.Adopt(datadir.Snapshot{Journal: at, LoadedAt: p.loadedAt, Order: order}); err != nil {
+		p.failJournal(err)
+		return
+	}
+	p.removeParts(p.dir, 0, at.Part)
+	p.startJournal(at, 0)
+	p.setJournalBase(0, p.identify(p.dir.RDB).Size)
+}
+
+// stopJournal stops the journal, and closes its files in the background. It then removes the parts from the number
+// removeFrom on, unless that is lastPart. The gate must be held exclusively.
+func (p *Persistence) stopJournal(removeFrom int64) {
+	j := &p.journal
+	writer := j.writer.Swap(nil)
+	if writer == nil && removeFrom == lastPart {
+		return
+	}
+	p.changes.SetJournal(nil)
+	if writer != nil && !j.hasBase {
+		removeFrom = min(removeFrom, j.firstPart)
+	}
+	dir, end, previous, closed := p.dir, j.nextPart, j.closed, make(chan struct{})
+	j.closed = closed
+	go func() {
+		defer crash.Guard()
+		defer close(closed)
+		if previous != nil {
+			<-previous
+		}
+		if writer != nil {
+			_ = writer.Close() // what it has written is still a prefix of the writes
+		}
+		if removeFrom != lastPart {
+			p.removeParts(dir, removeFrom, end)
+		}
+	}()
+}
+
+const lastPart = 1 << 62
+
+// awaitJournalClosed waits until stopJournal has finished with the files. The caller must hold the gate.
+func (p *Persistence) awaitJournalClosed() {
+	if p.journal.closed != nil {
+		<-p.journal.closed
+	}
+}
+
+func (p *Persistence) removeParts(dir *datadir.Dir, from, to int64) {
+	if err := dir.RemoveParts(from, to); err != nil {
+		p.log.Warningf("Can't remove an outdated part of the journal: %v", err)
+	}
+}
+
+func isDiskFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
+}
+
+// failJournal stops the journal because of an error, and frees its space if the disk is full. The gate must be held
+// exclusively.
+func (p *Persistence) failJournal(err error) {
+	j := &p.journal
+	reason := logfile.Strerror(err)
+	j.delay = min(max(minJournalDelay, 2*j.delay), maxJournalDelay)
+	j.retryAt = time.Now().Add(j.delay)
+	if errors.Is(err, fsys.ErrLocked) {
+		reason = "another server uses the same dir and dbfilename"
+		j.retryAt = time.Now().AddDate(100, 0, 0) // no snapshot for the journal's sake may replace that server's
+	}
+	if j.err == nil {
+		p.log.Warningf("Can't write the journal: %s. Until it starts again with a snapshot, a crash loses the "+
+			"writes since the last one.", reason)
+	}
+	j.err = err
+	if isDiskFull(err) {
+		p.stopJournal(0)
+	} else {
+		p.stopJournal(lastPart)
+	}
+}
+
+// freeJournal removes the journal if err says that a snapshot has found the disk full, and reports whether it is worth
+// trying again. The gate must be held exclusively.
+func (p *Persistence) freeJournal(err error) bool {
+	j := &p.journal
+	if !isDiskFull(err) {
+		return false
+	}
+	if parts, _ := p.dir.List(); len(parts) == 0 || !p.dir.IsClaimed() { // an error leaves the snapshot's to report
+		return false
+	}
+	p.failJournal(err)
+	p.awaitJournalClosed()
+	parts, _ := p.dir.List()
+	j.yields = len(parts) == 0
+	return j.yields
+}
+
+// makeRoom lets the journal free its space soon, if err says that the disk is full. Any goroutine may call it.
+func (p *Persistence) makeRoom(err error) {
+	if isDiskFull(err) {
+		p.journal.needsRoom.Store(true)
+	}
+}
+
+// journalFault returns why the running journal cannot go on, or nil. The caller must hold the gate.
+func (p *Persistence) journalFault(writer *journal.Writer) error {
+	switch {
+	case p.journal.needsRoom.Load():
+		return syscall.ENOSPC
+	case writer.Stalled() && writer.Stats().BufferLength > maxJournalBacklog:
+		return errors.New("the disk is too slow")
+	}
+	return writer.Err()
+}
+
+// journalIsUnfit reports whether stopUnfitJournal has something to do. The caller must hold the gate.
+func (p *Persistence) journalIsUnfit() bool {
+	writer := p.journal.writer.Load()
+	return writer != nil &&
+		(!p.wantsJournal() || p.journalFault(writer) != nil || (!p.journal.hasBase && p.saving == nil))
+}
+
+// stopUnfitJournal stops a journal that has failed, is no longer wanted, or whose first snapshot has failed. The gate
+// must be held exclusively.
+func (p *Persistence) stopUnfitJournal() {
+	if !p.journalIsUnfit() {
+		return
+	}
+	switch err := p.journalFault(p.journal.writer.Load()); {
+	case p.AOF.Enabled() && !p.AOF.Initializing():
+		p.stopJournal(0)
+	case err != nil:
+		p.failJournal(err)
+	default:
+		p.stopJournal(lastPart)
+	}
+	p.journal.needsRoom.Store(false)
+}
+
+// journalSize returns the bytes that a restart would replay. The caller must hold the gate.
+func (p *Persistence) journalSize() int64 {
+	writer := p.journal.writer.Load()
+	if writer == nil || !p.journal.hasBase {
+		return 0
+	}
+	return writer.Stats().Written - p.journal.start
+}
+
+func (p *Persistence) journalIsOutgrown() bool {
+	return p.journalSize() > max(p.journal.baseSize, int64(p.cfg.AutoAofRewriteMinSize))
+}
+
+// journalNeedsSnapshot reports whether the journal lacks a base, has outgrown it, or has to follow a change of dir or
+// dbfilename. The caller must hold the gate.
+func (p *Persistence) journalNeedsSnapshot(now time.Time) bool {
+	// After preload-file, the operator decides when the backup replaces the RDB file.
+	if !p.wantsJournal() || p.cfg.Appendonly || p.cfg.PreloadFile != "" || now.Before(p.journal.retryAt) {
+		return false
+	}
+	writer := p.journal.writer.Load()
+	return writer == nil || (!writer.Stalled() && (p.journal.hasMoved || p.journalIsOutgrown()))
+}
+
+// saveForJournal starts a snapshot that nobody has asked for. It therefore replaces no file but the server's own, gives
+// way to SAVE and BGSAVE, and stops no writes if it fails. w must hold the gate exclusively.
+func (p *Persistence) saveForJournal(w *keyspace.Worker) {
+	j := &p.journal
+	if path := p.rdbPath(); !p.mayReplace(path) {
+		if j.hasMoved = false; j.writer.Load() == nil || p.journalIsOutgrown() {
+			p.failJournal(fmt.Errorf("it needs a snapshot, and %s was not written by this server", path))
+		}
+		return
+	}
+	p.followRDBPath()
+	if _, ok := p.newJournal(); ok {
+		p.log.Noticef("The journal needs a new snapshot. Saving...")
+		p.StartSave(w)
+		p.saving.forJournal = true
+	}
+}
+
+// postponeJournal is called after a snapshot of saveForJournal has failed. The gate must be held exclusively.
+func (p *Persistence) postponeJournal(err error) {
+	j := &p.journal
+	if j.writer.Load() == nil || !j.hasBase {
+		p.failJournal(err)
+		return
+	}
+	j.delay = min(max(minJournalDelay, 2*j.delay), maxJournalDelay)
+	j.retryAt = time.Now().Add(j.delay)
+}
+
+// tickJournal runs the periodic work of the journal.
+func (p *Persistence) tickJournal(w *keyspace.Worker, now time.Time) {
+	writer := p.journal.writer.Load()
+	if writer == nil {
+		p.journal.needsRoom.Store(false)
+		return
+	}
+	writer.Tick(now, p.engine.Cron.Period())
+	w.Enter()
+	isUnfit := p.journalIsUnfit()
+	w.Leave()
+	if isUnfit {
+		w.Exclusively(p.stopUnfitJournal)
+	}
+}
+
+// infoJournal writes the INFO fields about the journal.
+func (p *Persistence) infoJournal(i *infotext.Writer) {
+	j := &p.journal
+	writer, isWanted := j.writer.Load(), p.wantsJournal()
+	isStalled := writer != nil && writer.Stalled()
+	i.Num("journal_enabled", infotext.Flag(isWanted))
+	i.Num("journal_active", infotext.Flag(writer != nil && j.hasBase && !isStalled))
+	i.Word("journal_last_write_status", infotext.OkOrErr(!isWanted || (j.err == nil && !isStalled)))
+	i.Num("journal_current_size", p.journalSize())
+}
