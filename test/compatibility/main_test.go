@@ -38,6 +38,7 @@ var fixtures = []fixture{
 	{"compression-note", writeCompressionNote, checkCompressionNote},
 	{"crashed-master", writeCrashedMaster, checkCrashedMaster},
 	{"replicated-aof", writeReplicatedAOF, checkReplicatedAOF},
+	{"kept-copies", writeKeptCopies, checkKeptCopies},
 	{"restarted-backup", writeRestartedBackup, checkRestartedBackup},
 	{"cluster-backup", writeClusterBackup(false), checkClusterBackup},
 	{"interrupted-cluster-backup", writeClusterBackup(true), checkClusterBackup},

@@ -136,3 +136,30 @@ func checkReplicatedAOF(t *testing.T, _ release, dir string) {
 	runBackup(t, "base", address, path)
 	want(t, restored(t, path), "DBSIZE", strconv.Itoa(2*manyKeys+1))
 }
+
+// writeKeptCopies writes the copies that a server keeps when unrelated masters replace its data twice.
+func writeKeptCopies(t *testing.T, _ release, dir string) {
+	n := deploytest.StartNode(t, oracle.Ours(t))
+	c := n.Client(t)
+	for range 2 {
+		c.Must(t, "REPLICAOF", "NO", "ONE")
+		setKeys(t, c, "discarded:")
+		c.Must(t, "REPLICAOF", "127.0.0.1", deploytest.StartNode(t, oracle.Ours(t)).Port)
+		awaitLink(t, c)
+	}
+	storeNode(t, n, dir)
+}
+
+func checkKeptCopies(t *testing.T, _ release, dir string) {
+	copies, err := filepath.Glob(filepath.Join(dir, "*kept-resync*"))
+	if err != nil || len(copies) == 0 {
+		t.Fatalf("the fixture has no copies: %v", err)
+	}
+	c := start(t, dir)
+	oracle.Eventually(t, "INFO counts the copies", func() bool {
+		return c.InfoInt(t, "repl_kept_copies") == int64(len(copies))
+	})
+	for _, file := range copies {
+		want(t, start(t, dir, "--dbfilename", filepath.Base(file)), "DBSIZE", strconv.Itoa(manyKeys))
+	}
+}
