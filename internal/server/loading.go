@@ -2,8 +2,9 @@ package server
 
 import "vermilion/internal/server/durable/raftdir"
 
-// LoadData loads the data and opens the AOF or the journal. It must be called after Start. Until it succeeds, clients get the LOADING
-// error, and the server does not overwrite its RDB file or AOF. Any error that it returns has already been logged.
+// LoadData loads the data and opens the AOF or the journal. It must be called after Start. Until it succeeds, clients
+// get the LOADING error, and the server does not overwrite its RDB file or AOF. Any error that it returns has already
+// been logged.
 func (srv *Server) LoadData() error {
 	srv.persist.Starting.Lock()
 	defer srv.persist.Starting.Unlock()

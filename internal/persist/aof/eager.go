@@ -20,8 +20,8 @@ func NewEagerLog(out Output, now time.Time) *Log {
 
 func (l *Log) isEager() bool { return l.set == nil }
 
-// AwaitWritten returns when an eager log has passed all appended data to the operating system, so that the data survives
-// a process crash. It returns sooner if the log has failed or is Stalled.
+// AwaitWritten returns when an eager log has passed all appended data to the operating system, so that the data
+// survives a process crash. It returns sooner if the log has failed or is Stalled.
 func (l *Log) AwaitWritten() {
 	if l.Acked() == math.MaxInt64 {
 		return
@@ -29,8 +29,8 @@ func (l *Log) AwaitWritten() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for goal := l.appended; l.written < goal && l.writeErr == nil && !l.closed; {
-		// Handing each write to the writer goroutine would triple the CPU time of a lone client's SET. A slow disk shows
-		// in a sync first, and only then can the caller stop waiting.
+		// Handing each write to the writer goroutine would triple the CPU time of a lone client's SET. A slow disk
+		// shows in a sync first, and only then can the caller stop waiting.
 		if !l.busy && l.syncing == 0 && len(l.buf) <= maxQuickWrite && !l.stalled() {
 			l.writeDirectly()
 			continue

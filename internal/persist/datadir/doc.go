@@ -2,9 +2,9 @@
 // them to load. The files themselves cannot tell: a backup that an operator wants back looks just like a file that has
 // fallen behind.
 //
-// The record is the file dump.rdb.state. It describes the RDB file and the append-only file (AOF), says which of them is
-// later, and names the part of the journal that continues the RDB file. It exists only while there is a journal, or an
-// AOF that the server has loaded or written. The server keeps it locked, so that another one with the same dir and
+// The record is the file dump.rdb.state. It describes the RDB file and the append-only file (AOF), says which of them
+// is later, and names the part of the journal that continues the RDB file. It exists only while there is a journal, or
+// an AOF that the server has loaded or written. The server keeps it locked, so that another one with the same dir and
 // dbfilename leaves the journal alone.
 //
 // The record is written before each change of the files that it would misjudge, and is removed if it cannot be written.
@@ -12,6 +12,6 @@
 //
 // # Format
 //
-// The file is one sector, which is overwritten atomically. It holds the text "VERMILION-STATE\n", and then the fields of
-// a record as little-endian numbers. The first of them is the version of formats.State.
+// The file is one sector, which is overwritten atomically. It holds the text "VERMILION-STATE\n", and then the fields
+// of a record as little-endian numbers. The first of them is the version of formats.State.
 package datadir

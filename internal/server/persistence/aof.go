@@ -389,7 +389,7 @@ func (p *Persistence) clearLiveLog() {
 }
 
 // SetAppendOnly implements CONFIG SET appendonly. While data is loading, the change is deferred until loading ends; see
-// ChangeLoading. The gate must be held exclusively.
+// changeLoading. The gate must be held exclusively.
 func (p *Persistence) SetAppendOnly(on bool) error {
 	a := &p.AOF
 	if !p.cfg.Appendonly {

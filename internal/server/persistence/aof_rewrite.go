@@ -175,7 +175,7 @@ func (p *Persistence) finishRewrite(r *rewrite, err error) {
 	a.Owned = a.Owned && !r.unowned
 	if r.initial { // the failure has closed the new aof.Log, so detach it and retry
 		p.detachLog()
-		// If the dataset is not fully loaded, do not retry. ChangeLoading restarts the AOF when loading ends.
+		// If the dataset is not fully loaded, do not retry. changeLoading restarts the AOF when loading ends.
 		a.waitRewrite = p.cfg.Appendonly && !p.Incomplete()
 		if a.waitRewrite {
 			p.scheduleRewrite()

@@ -1,6 +1,6 @@
 // Package persistence implements RDB snapshots (SAVE, BGSAVE), the journal, the append-only file (AOF), BACKUP, and
-// loading at startup. It corresponds to the server-side logic of rdb.c and aof.c in Redis; the file formats are implemented in the
-// packages below internal/persist.
+// loading at startup. It corresponds to the server-side logic of rdb.c and aof.c in Redis; the file formats are
+// implemented in the packages below internal/persist.
 //
 // # Snapshots
 //
@@ -19,10 +19,10 @@
 //
 // # Journal
 //
-// A server with save rules and without an AOF passes its writes to a journal.Writer, and waits for it before replies are
-// sent. Each snapshot for the RDB file takes a savePoint, at which the journal begins a new part; see directory.go. Whatever
-// changes the dataset without being logged stops the journal, which then starts again with a file that has been loaded, or
-// with a snapshot; see journal.go. startup.go decides what to load.
+// A server with save rules and without an AOF passes its writes to a journal.Writer, and waits for it before replies
+// are sent. Each snapshot for the RDB file takes a savePoint, at which the journal begins a new part; see directory.go.
+// Whatever changes the dataset without being logged stops the journal, which then starts again with a file that has
+// been loaded, or with a snapshot; see journal.go. startup.go decides what to load.
 //
 // # Append-only file
 //

@@ -30,8 +30,8 @@ type keptCopies struct {
 func (p *Persistence) keptCopyName() string { return p.cfg.Dbfilename + ".kept-resync" }
 
 // KeepCopy saves the dataset as a copy, and returns the file's name, or "" if the dataset is empty. The previous copy
-// gets another name, unless the new one has all of its writes. KeepCopy fails unless the disk still has space for a save
-// of the same size afterwards. It cancels a running snapshot. w must be outside the gate.
+// gets another name, unless the new one has all of its writes. KeepCopy fails unless the disk still has space for a
+// save of the same size afterwards. It cancels a running snapshot. w must be outside the gate.
 func (p *Persistence) KeepCopy(ctx context.Context, w *keyspace.Worker) (name string, err error) {
 	var hasData bool
 	w.Exclusively(func() { hasData = p.engine.HasData() })

@@ -60,9 +60,9 @@ func (l *Loading) noteExpired(db int, name []byte) {
 	}
 }
 
-// ChangeLoading enters the loading state, or leaves it if state is nil. On leaving, it applies any change to appendonly
+// changeLoading enters the loading state, or leaves it if state is nil. On leaving, it applies any change to appendonly
 // that was made in the meantime. The gate must be held exclusively.
-func (p *Persistence) ChangeLoading(state *Loading) {
+func (p *Persistence) changeLoading(state *Loading) {
 	p.SetLoading(state)
 	p.savedDirty = p.dirty()
 	if state == nil {
@@ -72,7 +72,7 @@ func (p *Persistence) ChangeLoading(state *Loading) {
 	}
 }
 
-// SetLoading sets the loading state that [engine.Engine.Loading] and INFO report. Unlike ChangeLoading, it does not
+// SetLoading sets the loading state that [engine.Engine.Loading] and INFO report. Unlike changeLoading, it does not
 // apply deferred changes.
 func (p *Persistence) SetLoading(state *Loading) {
 	p.Load.Store(state)

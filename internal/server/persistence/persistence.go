@@ -15,8 +15,8 @@ import (
 	"vermilion/internal/server/engine/changelog"
 )
 
-// Persistence is the subsystem that manages the server's RDB file, journal, AOF and backups. Unless noted otherwise, reading a
-// field requires holding the gate, and writing one requires holding it exclusively.
+// Persistence is the subsystem that manages the server's RDB file, journal, AOF and backups. Unless noted otherwise,
+// reading a field requires holding the gate, and writing one requires holding it exclusively.
 type Persistence struct {
 	engine  *engine.Engine
 	cfg     *config.Config

@@ -177,9 +177,9 @@ func (p *Persistence) preserveUnownedFile(file *File, name string) error {
 	return nil
 }
 
-// RetireFiles renames the files from the time before this server joined a Raft group: its AOF, its journal and, if withRDB
-// is set, its RDB file. The group's data supersedes them, but a server that leaves the group would load them, and would even
-// prefer the AOF to a newer RDB file. w must be outside the gate, and no save may be running.
+// RetireFiles renames the files from the time before this server joined a Raft group: its AOF, its journal and, if
+// withRDB is set, its RDB file. The group's data supersedes them, but a server that leaves the group would load them,
+// and would even prefer the AOF to a newer RDB file. w must be outside the gate, and no save may be running.
 func (p *Persistence) RetireFiles(w *keyspace.Worker, withRDB bool) {
 	var dir string
 	var names []string

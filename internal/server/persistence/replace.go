@@ -77,7 +77,7 @@ func (p *Persistence) Replace(ctx context.Context, w *keyspace.Worker, r Replace
 	if p.received.size != 0 { // otherwise the journal starts with a snapshot of its own
 		p.rebaseJournal(datadir.RDBIsLater)
 	}
-	p.ChangeLoading(nil)
+	p.changeLoading(nil)
 	return nil
 }
 
@@ -116,7 +116,7 @@ func (p *Persistence) beginReplace(
 	}
 	p.followRDBPath()
 	p.received = p.pointWithoutJournal()
-	p.ChangeLoading(state)
+	p.changeLoading(state)
 	return staging, nil
 }
 
@@ -131,7 +131,7 @@ func (p *Persistence) abandonReplace(w *keyspace.Worker, staging *keyspace.Space
 		p.AOF.Owned = false
 		p.engine.Conditions.Set(engine.DataDiscarded, true)
 	}
-	p.SetLoading(nil) // ChangeLoading would restart the AOF, which must stay off until the data is complete
+	p.SetLoading(nil) // changeLoading would restart the AOF, which must stay off until the data is complete
 }
 
 // clearDataset removes all keys and all other state of the dataset, before it is loaded again. w must hold the gate

@@ -40,7 +40,7 @@ func (s *Startup) Load() (err error) {
 	p := s.persist
 	state := &Loading{LoadState: engine.LoadState{Began: time.Now()}}
 	p.Loaders[0].Exclusively(func() {
-		p.ChangeLoading(state)
+		p.changeLoading(state)
 		s.preloaded, err = p.openAtStart(s.appendOnly)
 	})
 	if err != nil {
@@ -210,7 +210,8 @@ func (s *Startup) tidyParts() error {
 		if err := p.engine.FS.Link(p.dir.Path(part.Number), filepath.Join(folder, newName)); err != nil {
 			kept = "The file can't be kept beyond the next snapshot: " + logfile.Strerror(err)
 		}
-		p.log.Warningf("The journal %s is damaged after %d bytes, so the rest was not replayed. %s", name, part.Size, kept)
+		p.log.Warningf("The journal %s is damaged after %d bytes, so the rest was not replayed. %s",
+			name, part.Size, kept)
 	}
 	return p.setPartsAside(p.dir, next, lastPart)
 }
@@ -252,7 +253,8 @@ func (s *Startup) openJournal() {
 		for _, part := range s.parts {
 			replayed += part.Length
 		}
-		p.startJournal(journal.Position{ID: snapshot.Journal.ID, Part: p.journal.nextPart}, s.parts[len(s.parts)-1].Length)
+		at := journal.Position{ID: snapshot.Journal.ID, Part: p.journal.nextPart}
+		p.startJournal(at, s.parts[len(s.parts)-1].Length)
 		p.setJournalBase(-replayed, p.identify(p.dir.RDB).Size)
 	}
 }
@@ -260,7 +262,7 @@ func (s *Startup) openJournal() {
 // Finish leaves the loading state. The gate must be held exclusively.
 func (s *Startup) Finish() {
 	p := s.persist
-	p.ChangeLoading(nil)
+	p.changeLoading(nil)
 	p.savedDirty -= s.commands // the save rules count the replayed writes too
 	if p.engine.InGroup() {
 		p.closeDir(p.dir, false)
