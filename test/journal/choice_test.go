@@ -68,7 +68,7 @@ func TestAOFIsLaterThanTheSnapshot(t *testing.T) {
 	}
 }
 
-func TestOlderSnapshotIsSetAsideForAnAOFThatIsOff(t *testing.T) {
+func TestOlderSnapshotIsKeptForAnAOFThatIsOff(t *testing.T) {
 	play(t, withAOF, func(s server, w *world.World) {
 		s.do("SET early 1", "SAVE", "SET late 1")
 		s.Kill()
@@ -78,7 +78,7 @@ func TestOlderSnapshotIsSetAsideForAnAOFThatIsOff(t *testing.T) {
 	})
 }
 
-func TestOrdinaryRestartsSetNothingAside(t *testing.T) {
+func TestOrdinaryRestartsKeepNoFile(t *testing.T) {
 	playStops(t, withAOF, func(s server, _ *world.World, stop func()) {
 		for _, command := range []string{"PING", "SAVE", "BGREWRITEAOF", "FLUSHALL", "SAVE"} {
 			s.do(command, "SET a 1")
@@ -149,7 +149,7 @@ func TestSnapshotThatAppearsUnderARunningAOFIsNoRestore(t *testing.T) {
 }
 
 // The files come from Redis, or are of different histories.
-func TestAppendonlyDecidesIfTheFilesDoNotTell(t *testing.T) {
+func TestAppendonlyDecidesBetweenUnknownFiles(t *testing.T) {
 	play(t, withAOF, func(s server, w *world.World) {
 		other := server{w.Start("other"), s.t}
 		other.do("SET snapshot 1", "SAVE")

@@ -19,7 +19,7 @@ const seeds, crashesPerSeed = 40, 25
 
 func TestKillLosesNothing(t *testing.T) { crashRepeatedly(t, (*world.Node).Kill, 0) }
 
-func TestPowerFailureLosesTwoSecondsAtMost(t *testing.T) {
+func TestPowerFailureLosesOnlyTwoSeconds(t *testing.T) {
 	crashRepeatedly(t, (*world.Node).PowerOff, 2*time.Second)
 }
 

@@ -396,7 +396,8 @@ func TestSlowSyncLosesNothingAndDelaysNobody(t *testing.T) {
 		for i := range 50 {
 			keys = append(keys, fmt.Sprint(i))
 			began := time.Now()
-			if s.set(keys[i]); time.Since(began) > 10*time.Millisecond {
+			s.set(keys[i])
+			if time.Since(began) > 10*time.Millisecond {
 				s.t.Fatalf("a write took %v", time.Since(began))
 			}
 			time.Sleep(100 * time.Millisecond)
@@ -415,7 +416,8 @@ func TestDiskThatHangsDelaysClientsOnlyBriefly(t *testing.T) {
 		time.Sleep(2 * time.Second)
 		s.slowDown(faulty.Sync, faulty.Write)
 		began := time.Now()
-		if s.fill(100 << 10); time.Since(began) > time.Second {
+		s.fill(100 << 10)
+		if time.Since(began) > time.Second {
 			s.t.Fatalf("the writes took %v", time.Since(began))
 		}
 		s.set("a")

@@ -74,7 +74,8 @@ func (s server) wantKeys(want ...string) {
 		got = append(got, string(key.Text))
 	}
 	slices.Sort(got)
-	if slices.Sort(want); !slices.Equal(got, want) {
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
 		s.t.Fatalf("the server has the keys %q, want %q", got, want)
 	}
 }

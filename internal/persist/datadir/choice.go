@@ -29,7 +29,8 @@ func (d *Dir) Choose(aofPaths []string, appendOnly bool) (c Choice) {
 	aof, modified := identifyAOF(d.FS, aofPaths)
 	ownsAOF := aof.First.is(r.AOF.First, d.isOriginal) && (aof.Size == r.AOF.Size || r.AOF.Size == growing)
 	choose := func(useAOF bool, reason string) {
-		if c.AOF = useAOF; useAOF != appendOnly {
+		c.AOF = useAOF
+		if useAOF != appendOnly {
 			c.Reason = reason
 		}
 	}

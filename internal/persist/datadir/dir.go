@@ -133,14 +133,18 @@ func (d *Dir) Install(temp string, s Snapshot, rename func() error) (recordErr, 
 
 // ForgetAOF must be called before an AOF that is not in use is replaced, which would otherwise look like a restore.
 func (d *Dir) ForgetAOF() error {
-	return d.change(func(r *record) { r.AOF, r.RDB.Order, r.NextRDB.Order = aofFiles{}, Unordered, Unordered })
+	return d.change(func(r *record) {
+		r.AOF = aofFiles{}
+		r.RDB.Order, r.NextRDB.Order = Unordered, Unordered
+	})
 }
 
 // RecordAOF describes an AOF that this server has written. inUse is true if it gets all further writes. Unless order is
 // Unordered, it replaces the Order of the RDB file. The files must not be replaced during the call.
 func (d *Dir) RecordAOF(paths []string, inUse bool, order Order) error {
 	return d.change(func(r *record) {
-		if r.AOF, _ = identifyAOF(d.FS, paths); inUse {
+		r.AOF, _ = identifyAOF(d.FS, paths)
+		if inUse {
 			r.AOF.Size = growing
 		}
 		if order != Unordered {

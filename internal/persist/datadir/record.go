@@ -39,7 +39,7 @@ type Snapshot struct {
 	Order    Order
 }
 
-// Order says whether the RDB file or the AOF has the later data.
+// Order is the relation of the data in the RDB file to that in the AOF.
 type Order int64
 
 // The orders.

@@ -15,7 +15,7 @@
 //	#CRC:<length> <checksum>               precedes each write; the CRC-32C of the next <length> bytes
 //	#JOURNAL:<version> <ID> <previous>     begins the first write
 //
-// The version is that of formats.Journal, and the other numbers are hexadecimal.
+// The version is formats.Journal.Version, and the other numbers are hexadecimal.
 // The ID is random, and changes whenever the journal starts without
 // continuing an earlier part. <previous> is the length of the previous part without its CRC annotations, or 0.
 //

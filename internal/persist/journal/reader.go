@@ -69,7 +69,9 @@ func (f Files) scan(number int64) (part Part, header string, err error) {
 		if err != nil {
 			return part, "", err
 		}
-		part.Size, part.Length, header = part.Size+size, part.Length+length, header+first
+		part.Size += size
+		part.Length += length
+		header += first
 	}
 }
 

@@ -185,7 +185,7 @@ func (p *Persistence) finishRewrite(r *rewrite, err error) {
 		p.log.Warningf("Background AOF rewrite terminated by signal %d", 10)
 		return
 	}
-	p.makeRoom(err)
+	p.noteWriteError(err)
 	a.Failed = true
 	a.failures++
 	a.Limiter.Failed()

@@ -21,13 +21,13 @@ func (p *Persistence) rdbPath() string { return filepath.Join(p.cfg.Dir(), p.cfg
 func (p *Persistence) claim(dir *datadir.Dir) error {
 	isNew, err := dir.Claim()
 	if isNew {
-		err = p.setPartsAside(dir, 0, lastPart)
+		err = p.preserveParts(dir, 0, lastPart)
 	}
 	return err
 }
 
-// setPartsAside renames the parts of a journal that is not replayed, from the number from up to before to.
-func (p *Persistence) setPartsAside(dir *datadir.Dir, from, to int64) error {
+// preserveParts renames the parts of a journal that is not replayed, from the number from up to before to.
+func (p *Persistence) preserveParts(dir *datadir.Dir, from, to int64) error {
 	parts, err := dir.List()
 	for _, part := range parts {
 		if part < from || part >= to {

@@ -41,7 +41,7 @@ type File struct {
 func (p *Persistence) CreateRDB(dir, tempName string, incrementalSync bool) (*File, error) {
 	r, err := p.createRDB(dir, tempName, incrementalSync)
 	if err == nil {
-		r.onError = p.makeRoom // for the next attempt
+		r.onError = p.noteWriteError // for the next attempt
 	}
 	return r, err
 }

@@ -38,8 +38,8 @@ type journalState struct {
 	delay   time.Duration // from the last failure to retryAt
 	// yields is set after the journal has given its space to a snapshot, which must not start it again.
 	yields bool
-	// needsRoom is set, by any goroutine, if another file has found the disk full.
-	needsRoom atomic.Bool
+	// mustFree is set, by any goroutine, if another file has found the disk full.
+	mustFree atomic.Bool
 }
 
 const (
@@ -48,6 +48,11 @@ const (
 	// After a failure, the journal asks for a snapshot at intervals that double within this range.
 	minJournalDelay, maxJournalDelay = 5 * time.Second, 5 * time.Minute
 )
+
+func (j *journalState) backOff() {
+	j.delay = min(max(minJournalDelay, 2*j.delay), maxJournalDelay)
+	j.retryAt = time.Now().Add(j.delay)
+}
 
 // wantsJournal reports whether the configuration asks for a journal. One that runs stays until the AOF that replaces it
 // is complete. The caller must hold the gate.
@@ -75,7 +80,8 @@ func (p *Persistence) newJournal() (at journal.Position, ok bool) {
 func (p *Persistence) startJournal(at journal.Position, previous int64) {
 	j := &p.journal
 	writer := journal.NewWriter(p.dir.Files, at, previous, time.Now())
-	j.firstPart, j.nextPart, j.hasBase, j.written = at.Part, at.Part+1, false, true
+	j.firstPart, j.nextPart = at.Part, at.Part+1
+	j.hasBase, j.written = false, true
 	j.writer.Store(writer)
 	p.changes.SetJournal(writer.Log)
 }
@@ -107,10 +113,11 @@ func (p *Persistence) setJournalBase(start, size int64) {
 	if j.err != nil {
 		p.log.Noticef("The journal protects writes again")
 	}
-	j.hasBase, j.start, j.baseSize, j.err = true, start, size, nil
+	j.hasBase, j.err = true, nil
+	j.start, j.baseSize = start, size
 }
 
-// rebaseJournal starts the journal anew after the dataset has been loaded from the RDB file. The gate must be held
+// rebaseJournal starts a new journal after the dataset has been loaded from the RDB file. The gate must be held
 // exclusively.
 func (p *Persistence) rebaseJournal(order datadir.Order) {
 	at, ok := p.newJournal()
@@ -127,7 +134,8 @@ func (p *Persistence) rebaseJournal(order datadir.Order) {
 }
 
 // stopJournal stops the journal, and closes its files in the background. It then removes the parts from the number
-// removeFrom on, unless that is lastPart. The gate must be held exclusively.
+// removeFrom on: all with 0, and none with lastPart. Parts that have no base are removed in any case. The gate must be
+// held exclusively.
 func (p *Persistence) stopJournal(removeFrom int64) {
 	j := &p.journal
 	writer := j.writer.Swap(nil)
@@ -138,7 +146,8 @@ func (p *Persistence) stopJournal(removeFrom int64) {
 	if writer != nil && !j.hasBase {
 		removeFrom = min(removeFrom, j.firstPart)
 	}
-	dir, end, previous, closed := p.dir, j.nextPart, j.closed, make(chan struct{})
+	dir, end := p.dir, j.nextPart
+	previous, closed := j.closed, make(chan struct{})
 	j.closed = closed
 	go func() {
 		defer crash.Guard()
@@ -155,6 +164,7 @@ func (p *Persistence) stopJournal(removeFrom int64) {
 	}()
 }
 
+// lastPart is beyond the number of any part.
 const lastPart = 1 << 62
 
 // awaitJournalClosed waits until stopJournal has finished with the files. The caller must hold the gate.
@@ -179,8 +189,7 @@ func isDiskFull(err error) bool {
 func (p *Persistence) failJournal(err error) {
 	j := &p.journal
 	reason := logfile.Strerror(err)
-	j.delay = min(max(minJournalDelay, 2*j.delay), maxJournalDelay)
-	j.retryAt = time.Now().Add(j.delay)
+	j.backOff()
 	if errors.Is(err, fsys.ErrLocked) {
 		reason = "another server uses the same dir and dbfilename"
 		j.retryAt = time.Now().AddDate(100, 0, 0) // no snapshot for the journal's sake may replace that server's
@@ -214,17 +223,17 @@ func (p *Persistence) freeJournal(err error) bool {
 	return j.yields
 }
 
-// makeRoom lets the journal free its space soon, if err says that the disk is full. Any goroutine may call it.
-func (p *Persistence) makeRoom(err error) {
+// noteWriteError lets the journal free its space soon, if err says that the disk is full. Any goroutine may call it.
+func (p *Persistence) noteWriteError(err error) {
 	if isDiskFull(err) {
-		p.journal.needsRoom.Store(true)
+		p.journal.mustFree.Store(true)
 	}
 }
 
 // journalFault returns why the running journal cannot go on, or nil. The caller must hold the gate.
 func (p *Persistence) journalFault(writer *journal.Writer) error {
 	switch {
-	case p.journal.needsRoom.Load():
+	case p.journal.mustFree.Load():
 		return syscall.ENOSPC
 	case writer.Stalled() && writer.Stats().BufferLength > maxJournalBacklog:
 		return errors.New("the disk is too slow")
@@ -253,7 +262,7 @@ func (p *Persistence) stopUnfitJournal() {
 	default:
 		p.stopJournal(lastPart)
 	}
-	p.journal.needsRoom.Store(false)
+	p.journal.mustFree.Store(false)
 }
 
 // journalSize returns the bytes that a restart would replay. The caller must hold the gate.
@@ -280,12 +289,13 @@ func (p *Persistence) journalNeedsSnapshot(now time.Time) bool {
 	return writer == nil || (!writer.Stalled() && (p.journal.hasMoved || p.journalIsOutgrown()))
 }
 
-// saveForJournal starts a snapshot that nobody has asked for. It therefore replaces no file but the server's own, gives
-// way to SAVE and BGSAVE, and stops no writes if it fails. w must hold the gate exclusively.
+// saveForJournal starts a snapshot that no client or rule has asked for. It therefore replaces no file but the server's
+// own, gives way to SAVE and BGSAVE, and stops no writes if it fails. w must hold the gate exclusively.
 func (p *Persistence) saveForJournal(w *keyspace.Worker) {
 	j := &p.journal
 	if path := p.rdbPath(); !p.mayReplace(path) {
-		if j.hasMoved = false; j.writer.Load() == nil || p.journalIsOutgrown() {
+		j.hasMoved = false
+		if j.writer.Load() == nil || p.journalIsOutgrown() {
 			p.failJournal(fmt.Errorf("it needs a snapshot, and %s was not written by this server", path))
 		}
 		return
@@ -305,15 +315,14 @@ func (p *Persistence) postponeJournal(err error) {
 		p.failJournal(err)
 		return
 	}
-	j.delay = min(max(minJournalDelay, 2*j.delay), maxJournalDelay)
-	j.retryAt = time.Now().Add(j.delay)
+	j.backOff()
 }
 
 // tickJournal runs the periodic work of the journal.
 func (p *Persistence) tickJournal(w *keyspace.Worker, now time.Time) {
 	writer := p.journal.writer.Load()
 	if writer == nil {
-		p.journal.needsRoom.Store(false)
+		p.journal.mustFree.Store(false)
 		return
 	}
 	writer.Tick(now, p.engine.Cron.Period())

@@ -44,7 +44,8 @@ func (p *Persistence) KeepCopy(ctx context.Context, w *keyspace.Worker) (name st
 		return "", ErrCanceled
 	}
 	w.ReadClock()
-	dir, name, lineage := p.cfg.Dir(), p.keptCopyName(), p.changes.Lineage()
+	dir, name := p.cfg.Dir(), p.keptCopyName()
+	lineage := p.changes.Lineage()
 	b := p.BeginRDB(w, snapshot.Options(p.cfg, 0)) // rdb-version may be too old for the data
 	w.OpenAndLeave()
 	defer p.EndSnapshot(b, nil)

@@ -218,7 +218,8 @@ func (p *Persistence) loadFrom(
 		return stats, err
 	}
 	skipper.finish(state)
-	if p.loadedAt = now; !dropsExpired || state.keepsExpired() {
+	p.loadedAt = now
+	if !dropsExpired || state.keepsExpired() {
 		p.loadedAt = 0
 	}
 	p.adoptImportMode(liveWorker, state.importMode.Load())

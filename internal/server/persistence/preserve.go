@@ -56,13 +56,15 @@ func (p *Persistence) identify(path string) fileIdentity {
 func (p *Persistence) DisownRDB() {
 	p.renameMu.Lock()
 	defer p.renameMu.Unlock()
-	p.knownFile, p.firstRDB, p.disowned = fileIdentity{}, fileIdentity{}, true
+	p.knownFile, p.firstRDB = fileIdentity{}, fileIdentity{}
+	p.disowned = true
 }
 
 // setKnownFile records that this server has loaded or written the file at path. After the initial load, the caller must
 // hold renameMu.
 func (p *Persistence) setKnownFile(path string) {
-	if p.knownFile = p.identify(path); path == p.firstRDBPath {
+	p.knownFile = p.identify(path)
+	if path == p.firstRDBPath {
 		p.firstRDB = p.knownFile
 	}
 }
@@ -151,7 +153,7 @@ func (p *Persistence) preserveDisownedJournal(file *File, point *savePoint) erro
 	if size < shrinkFactor*p.identify(filepath.Join(file.dir, file.tempName)).Size {
 		return nil
 	}
-	return p.setPartsAside(dir, 0, point.firstPart)
+	return p.preserveParts(dir, 0, point.firstPart)
 }
 
 // preserveUnownedFile keeps the existing RDB file under another name before it is replaced. This applies only to an

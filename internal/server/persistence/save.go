@@ -271,7 +271,8 @@ func (p *Persistence) StartSave(w *keyspace.Worker) {
 	p.saves++
 	point := p.markSave(w)
 	b := p.BeginRDB(w, snapshot.Options(p.cfg, p.cfg.RdbVersion))
-	p.saving, b.isBGSAVE, b.point = b, true, point
+	p.saving, b.isBGSAVE = b, true
+	b.point = point
 	p.log.Noticef("Background saving started by pid %d", os.Getpid())
 	go p.runSave(b, p.cfg.Dir(), p.cfg.Dbfilename, p.cfg.RdbSaveIncrementalFsync)
 }

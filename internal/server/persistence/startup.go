@@ -97,7 +97,8 @@ func (s *Startup) choose() (err error) {
 func (s *Startup) loadWithJournal(state *Loading) (err error) {
 	p := s.persist
 	mode := loadPreamble
-	if state.expiredAt = s.choice.LoadedAt; state.expiredAt != 0 {
+	state.expiredAt = s.choice.LoadedAt
+	if state.expiredAt != 0 {
 		mode = loadData
 	} else if p.engine.IsReplica() {
 		mode = loadReplica
@@ -213,7 +214,7 @@ func (s *Startup) tidyParts() error {
 		p.log.Warningf("The journal %s is damaged after %d bytes, so the rest was not replayed. %s",
 			name, part.Size, kept)
 	}
-	return p.setPartsAside(p.dir, next, lastPart)
+	return p.preserveParts(p.dir, next, lastPart)
 }
 
 // openAOF starts the AOF, which from then on has all writes.
