@@ -101,7 +101,7 @@ func TestRestoredSnapshotWins(t *testing.T) {
 				play(t, withAOF, func(s server, _ *world.World) {
 					s.do("SET good 1", "SAVE")
 					b := s.backUp("dump.rdb")
-					s.do("DEL good", "SET bad 1")
+					s.do("DEL good", "SET bad 1", "SAVE", "SET worse 1")
 					stop(s)
 					s.restore(b)
 					s.startWith(options)
@@ -148,6 +148,33 @@ func TestSnapshotThatAppearsUnderARunningAOFIsNoRestore(t *testing.T) {
 	})
 }
 
+func TestTouchedSnapshotIsNoRestore(t *testing.T) {
+	play(t, withAOF, func(s server, _ *world.World) {
+		s.do("SET early 1", "SAVE", "SET late 1")
+		s.Kill()
+		s.restore(s.backUp("dump.rdb"))
+		s.Start()
+		s.wantKeys("early", "late")
+	})
+}
+
+// As with "cp -r backup/* dir", the files are overwritten instead of being replaced.
+func TestWholeDirectoryIsCopiedBack(t *testing.T) {
+	for _, options := range []string{withAOF, withoutAOF} {
+		t.Run(options, func(t *testing.T) {
+			play(t, options, func(s server, _ *world.World) {
+				s.do("SET early 1", "SAVE", "SET late 1")
+				b := s.backUp("dump.rdb*", "appendonlydir/*")
+				s.do("DEL early", "SAVE")
+				s.Kill()
+				s.restore(b)
+				s.Start()
+				s.wantKeys("early", "late")
+			})
+		})
+	}
+}
+
 // The files come from Redis, or are of different histories.
 func TestAppendonlyDecidesBetweenUnknownFiles(t *testing.T) {
 	play(t, withAOF, func(s server, w *world.World) {
@@ -178,6 +205,19 @@ func TestRemovedSnapshotDoesNotBringBackAnOldAOF(t *testing.T) {
 		s.Stop()
 		s.Remove("dump.rdb")
 		s.startWith(withoutAOF)
+		s.wantKeys()
+	})
+}
+
+func TestCacheDoesNotLoadAnOldAOFForever(t *testing.T) {
+	play(t, withAOF+` --save ""`, func(s server, _ *world.World) {
+		s.set("a")
+		s.Stop()
+		s.startWith(`--save ""`)
+		s.restart()
+		s.wantKeys("a")
+		s.do("FLUSHALL")
+		s.restart()
 		s.wantKeys()
 	})
 }

@@ -304,6 +304,33 @@ func TestSnapshotForTheJournalGivesWay(t *testing.T) {
 	}
 }
 
+func TestCommandsThatAreHiddenFromClients(t *testing.T) {
+	play(t, `--rename-command SELECT "" --rename-command DEL "" --rename-command INCR bump`, func(s server, _ *world.World) {
+		s.do("BUMP a", "SET b 1 PX 10")
+		time.Sleep(time.Second)
+		s.crash()
+		s.wantKeys("a")
+	})
+}
+
+func TestLostFilesAreReported(t *testing.T) {
+	for _, pattern := range []string{"dump.rdb", "dump.rdb.state", "dump.rdb.journal.*"} {
+		t.Run(pattern, func(t *testing.T) {
+			play(t, "", func(s server, _ *world.World) {
+				s.do("SET a 1", "SAVE")
+				s.Remove(s.wantFiles(pattern, 1)[0])
+				s.set("b")
+				s.AwaitInfo("journal_last_write_status", "err")
+				s.do("SAVE", "SET c 1")
+				time.Sleep(2 * time.Second)
+				s.wantInfo("journal_active", "1")
+				s.crash()
+				s.wantKeys("a", "b", "c")
+			})
+		})
+	}
+}
+
 func TestFullDisk(t *testing.T) {
 	play(t, "", func(s server, _ *world.World) {
 		s.do("SET a 1", "SAVE")
@@ -318,6 +345,19 @@ func TestFullDisk(t *testing.T) {
 		s.set("b")
 		s.crash()
 		s.wantKeys("a", "b", "filler")
+	})
+}
+
+func TestStartOnAFullDiskKeepsTheJournal(t *testing.T) {
+	play(t, "", func(s server, _ *world.World) {
+		s.set("a")
+		s.Kill()
+		s.FillDisk()
+		s.Start()
+		time.Sleep(time.Minute)
+		s.wantInfo("journal_last_write_status", "err")
+		s.crash()
+		s.wantKeys("a")
 	})
 }
 

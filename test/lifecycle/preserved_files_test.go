@@ -52,13 +52,16 @@ func TestRestoredFileIsNotReplaced(t *testing.T) {
 	s.verify()
 }
 
-// An operator copies a backup into the directory of a stopped server that has an AOF.
+// An operator moves a backup into the directory of a stopped server that has an AOF.
 func TestRestoredFileWinsAgainstAppendOnlyFile(t *testing.T) {
 	backup := populated(t)
 	s := &subject{t: t, dir: t.TempDir(), args: []string{"--appendonly", "yes", "--save", "3600 1"}}
 	s.fill()
 	s.end(syscall.SIGTERM)
-	s.restore(backup)
+	// The file keeps its times, which are older than those of the AOF.
+	if err := os.Rename(filepath.Join(backup.dir, "dump.rdb"), filepath.Join(s.dir, "dump.rdb")); err != nil {
+		t.Fatal(err)
+	}
 	s.keys = backup.keys
 	s.start()
 	s.verify()

@@ -1,5 +1,7 @@
 package datadir
 
+import "vermilion/internal/base/fsys"
+
 // A Choice says which files to load at startup.
 type Choice struct {
 	AOF bool // load the AOF, and not the RDB file
@@ -40,12 +42,24 @@ func (d *Dir) Choose(aofPaths []string, appendOnly bool) (c Choice) {
 		choose(c.Order == AOFIsLater, later)
 	case ownsRDB && !ownsAOF && (d.isOriginal || c.Order == AOFIsLater):
 		choose(true, placed)
-	// A file that has appeared while the AOF was in use is no restore, but a download or another server's save.
-	case ownsAOF && !ownsRDB && d.isOriginal && max(rdb.ModTime, rdb.Born) > modified:
+	case ownsAOF && d.isOriginal && d.rdbIsRestored(rdb, modified):
 		choose(false, placed)
 	}
 	if !ownsAOF {
 		c.Order = Unordered
 	}
 	return c
+}
+
+// rdbIsRestored reports whether the RDB file is clearly meant to replace an AOF that was last written at the given
+// time. The server's own file is not, even if it has been touched. Nor is one that has appeared while the AOF was in
+// use, which is a download or another server's save.
+func (d *Dir) rdbIsRestored(rdb identity, aofModified int64) bool {
+	for _, e := range []entry{d.record.RDB, d.record.NextRDB} {
+		if rdb.Born == e.File.Born && rdb.is(e.File, false) {
+			return false
+		}
+	}
+	info, err := d.FS.Stat(d.RDB)
+	return err == nil && fsys.ChangeTime(info) > aofModified
 }

@@ -18,8 +18,6 @@ import (
 	"vermilion/internal/persist/journal"
 )
 
-const signature = "VERMILION-STATE\n"
-
 // A Dir keeps the record of one RDB file, and removes the parts of the journal that the record no longer needs. It
 // does so only while it is claimed. After Choose, it is safe for concurrent use.
 type Dir struct {
@@ -56,7 +54,7 @@ func (d *Dir) Open() error {
 		if err := formats.State.Check(fmt.Sprint(binary.LittleEndian.Uint64(fields))); err != nil {
 			return fmt.Errorf("%s: %w", d.path(), err)
 		}
-		_, _ = binary.Decode(fields, binary.LittleEndian, &d.record) // after a power failure, a new file may be short
+		_, _ = binary.Decode(fields, binary.LittleEndian, &d.record) // Claim leaves an empty file
 	}
 	d.isOriginal = d.record.Born != 0 && d.record.Born == d.FS.BirthTime(d.path())
 	return err
@@ -106,7 +104,7 @@ func (d *Dir) Adopt(s Snapshot) error {
 	if s.Order == Unordered {
 		next.AOF = aofFiles{}
 	}
-	return d.write(next, true)
+	return d.write(next)
 }
 
 // Install calls rename, which must make the file temp the RDB file, and returns its error. recordErr is set if the
@@ -123,34 +121,53 @@ func (d *Dir) Install(temp string, s Snapshot, rename func() error) (recordErr, 
 		s.Order = AOFIsLater
 	}
 	next.NextRDB = entry{identify(d.FS, temp), s}
-	recordErr = d.write(next, true)
+	recordErr = d.writeOrRemove(next)
 	if err = rename(); err == nil && recordErr == nil {
-		next.RDB = next.NextRDB
-		recordErr = d.write(next, false) // the synced record is true as well
+		// This needs no sync, because the synced record is true as well.
+		d.record.RDB = d.record.NextRDB
+		if _, recordErr = d.lock.Seek(0, io.SeekStart); recordErr == nil {
+			_, recordErr = d.lock.Write(d.record.encode())
+		}
 	}
 	return recordErr, err
 }
 
 // ForgetAOF must be called before an AOF that is not in use is replaced, which would otherwise look like a restore.
 func (d *Dir) ForgetAOF() error {
-	return d.change(func(r *record) {
-		r.AOF = aofFiles{}
-		r.RDB.Order, r.NextRDB.Order = Unordered, Unordered
-	})
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	next := d.record
+	next.AOF = aofFiles{}
+	next.RDB.Order, next.NextRDB.Order = Unordered, Unordered
+	return d.writeOrRemove(next)
+}
+
+// OutdateAOF is called when a server drops writes that no file has. Its AOF then no longer counts as the later file, or
+// else a server that has become a cache would load it at every start.
+func (d *Dir) OutdateAOF() error {
+	d.mu.Lock()
+	isLater := d.record.RDB.Order == AOFIsLater
+	d.mu.Unlock()
+	if !isLater {
+		return nil
+	}
+	return d.ForgetAOF()
 }
 
 // RecordAOF describes an AOF that this server has written. inUse is true if it gets all further writes. Unless order is
 // Unordered, it replaces the Order of the RDB file. The files must not be replaced during the call.
 func (d *Dir) RecordAOF(paths []string, inUse bool, order Order) error {
-	return d.change(func(r *record) {
-		r.AOF, _ = identifyAOF(d.FS, paths)
-		if inUse {
-			r.AOF.Size = growing
-		}
-		if order != Unordered {
-			r.RDB.Order, r.NextRDB.Order = order, order
-		}
-	})
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	next := d.record
+	next.AOF, _ = identifyAOF(d.FS, paths)
+	if inUse {
+		next.AOF.Size = growing
+	}
+	if order != Unordered {
+		next.RDB.Order, next.NextRDB.Order = order, order
+	}
+	return d.write(next)
 }
 
 // AOFIsInUse reports whether the record says that an AOF gets all writes.
@@ -160,12 +177,14 @@ func (d *Dir) AOFIsInUse() bool {
 	return d.record.AOF.Size == growing
 }
 
-func (d *Dir) change(change func(*record)) error {
+// HasJournal reports whether the files that a restart needs to replay the journal are still in place. It does not if
+// another program has removed or replaced one of them.
+func (d *Dir) HasJournal() bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	next := d.record
-	change(&next)
-	return d.write(next, true)
+	base := d.record.RDB
+	return fsys.IsRegular(d.FS, d.path()) && fsys.IsRegular(d.FS, d.Path(base.Journal.Part)) &&
+		identify(d.FS, d.RDB).is(base.File, true)
 }
 
 // RemoveParts removes the parts of the journal whose numbers are at least from, and less than to.
@@ -193,36 +212,49 @@ func (d *Dir) Close(discardsJournal bool) (err error) {
 	if next.isEmpty() {
 		err = errors.Join(err, d.remove())
 	} else if discardsJournal {
-		err = errors.Join(err, d.write(next, true))
+		err = errors.Join(err, d.write(next))
 	}
 	d.claimed.Store(false)
 	d.record = record{}
 	return errors.Join(err, d.lock.Close())
 }
 
-// write replaces the record, or else tries to remove it. The caller must hold mu.
-func (d *Dir) write(next record, sync bool) error {
-	if !d.IsClaimed() {
-		return nil
-	}
-	f, err := d.FS.OpenFile(d.path(), os.O_WRONLY|os.O_CREATE, fsys.DataFileMode)
-	if err == nil {
-		next.Version, next.Born = int64(formats.State.Version), d.FS.BirthTime(d.path())
-		content, _ := binary.Append([]byte(signature), binary.LittleEndian, &next) // all fields have a fixed size
-		if _, err = f.Write(content); err == nil && sync {
-			err = f.Sync()
-		}
-		if err == nil && (d.record.Version == 0 || d.record.Born != next.Born) { // the file is new
-			err = d.FS.SyncDir(filepath.Dir(d.RDB))
-		}
-		err = errors.Join(err, f.Close())
-	}
-	d.record = next
+// writeOrRemove is write before a change that the old record would misjudge.
+func (d *Dir) writeOrRemove(next record) error {
+	err := d.write(next)
 	if err != nil {
-		d.record.Version = 0
 		_ = d.remove() // a directory that allows no removal allows no other change either
 	}
 	return err
+}
+
+// write replaces the record with a new file. Its birth time then differs from that in any backup of the directory, even
+// if the backup is later copied over it. The caller must hold mu.
+func (d *Dir) write(next record) error {
+	if !d.IsClaimed() {
+		return nil
+	}
+	d.record = next
+	temp := d.path() + ".new"
+	_ = d.FS.Remove(temp) // only a crash leaves it
+	f, err := d.FS.OpenFile(temp, os.O_WRONLY|os.O_CREATE|os.O_EXCL, fsys.DataFileMode)
+	if err != nil {
+		return err
+	}
+	_ = f.Lock() // see takeLock
+	d.record.Version, d.record.Born = int64(formats.State.Version), d.FS.BirthTime(temp)
+	if _, err = f.Write(d.record.encode()); err == nil {
+		err = f.Sync()
+	}
+	if err == nil {
+		err = d.FS.Rename(temp, d.path())
+	}
+	if err != nil {
+		return errors.Join(err, f.Close(), d.FS.Remove(temp))
+	}
+	_ = d.lock.Close() // its file is gone
+	d.lock = f
+	return d.FS.SyncDir(filepath.Dir(d.RDB))
 }
 
 func (d *Dir) remove() error {

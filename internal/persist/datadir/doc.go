@@ -12,6 +12,6 @@
 //
 // # Format
 //
-// The file is one sector, which is overwritten atomically. It holds the text "VERMILION-STATE\n", and then the fields
-// of a record as little-endian numbers. The first of them is the version of formats.State.
+// The file fits in one sector, so that it can be overwritten atomically. It holds the text "VERMILION-STATE\n", and
+// then the fields of a record as little-endian numbers. The first of them is the version of formats.State.
 package datadir

@@ -1,6 +1,7 @@
 package datadir
 
 import (
+	"encoding/binary"
 	"hash/crc64"
 	"io"
 	"os"
@@ -8,6 +9,8 @@ import (
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/persist/journal"
 )
+
+const signature = "VERMILION-STATE\n"
 
 // record is the content of the file.
 type record struct {
@@ -18,6 +21,11 @@ type record struct {
 	// Born is the birth time of the record's own file. Only this tells a copy of the whole directory, in which all
 	// files are new, from the original.
 	Born int64
+}
+
+func (r *record) encode() []byte {
+	content, _ := binary.Append([]byte(signature), binary.LittleEndian, r) // all fields have a fixed size
+	return content
 }
 
 // isEmpty reports whether the record says nothing about what to load.

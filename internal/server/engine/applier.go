@@ -26,13 +26,14 @@ type Origin struct {
 var (
 	FromAOF    = &Origin{local: "server", remote: "AOF-loading-client", unhides: isRestore}
 	FromMaster = &Origin{local: "replica", remote: "master", unhides: isRestore}
+	// A server must start from its own journal even if rename-command has hidden what it logs, such as SELECT.
+	FromJournal = &Origin{local: "server", remote: "journal", unhides: anyRow}
 	// The Raft log does not depend on rename-command. A paused follower applies it, because it may have to take over.
-	FromRaftLog = &Origin{
-		local: "follower", remote: "leader", ignoresPause: true,
-		unhides: func(*Engine, *cmdtable.Row) bool { return true },
-	}
+	FromRaftLog       = &Origin{local: "follower", remote: "leader", ignoresPause: true, unhides: anyRow}
 	fromSlotMigration = &Origin{local: "importing node", remote: "source", unhides: (*Engine).writesKeys}
 )
+
+func anyRow(*Engine, *cmdtable.Row) bool { return true }
 
 // isRestore reports whether row is RESTORE. Operators disable it for clients, but some commands are propagated as it.
 func isRestore(_ *Engine, row *cmdtable.Row) bool { return row.Name == "restore" }

@@ -20,6 +20,7 @@ import (
 // replayer executes the commands of an append-only file. Nothing else modifies data during the replay.
 type replayer struct {
 	persist   *Persistence
+	origin    *engine.Origin
 	w         *keyspace.Worker
 	exclusive bool // w holds the gate exclusively for the whole load
 	ctx       command.Ctx
@@ -29,8 +30,8 @@ type replayer struct {
 	allocated int64 // the value of w.Allocated before the current command
 }
 
-func (p *Persistence) newReplayer(w *keyspace.Worker) *replayer {
-	r := &replayer{persist: p, w: w, exclusive: w.GateClosed()}
+func (p *Persistence) newReplayer(w *keyspace.Worker, origin *engine.Origin) *replayer {
+	r := &replayer{persist: p, origin: origin, w: w, exclusive: w.GateClosed()}
 	r.ctx.W = w
 	r.ctx.Cfg = p.cfg
 	r.ctx.DB = p.space.DB(0)
@@ -90,7 +91,7 @@ func (r *replayer) run(args [][]byte) error {
 
 // lookup returns the command table entry (row) for a command or subcommand, or nil if it is unknown.
 func (r *replayer) lookup(args [][]byte) *cmdtable.Row {
-	row := r.persist.engine.LookupLogged(engine.FromAOF, args[0])
+	row := r.persist.engine.LookupLogged(r.origin, args[0])
 	if row != nil && row.Sub != nil && len(args) > 1 {
 		return row.LookupSub(args[1])
 	}
@@ -143,7 +144,7 @@ func (r *replayer) execute(row *cmdtable.Row, args [][]byte) error {
 // propagation-error-behavior.
 func (r *replayer) reportFailure(row *cmdtable.Row) {
 	fatal := r.persist.cfg.PropagationErrorBehavior == config.PropagationPanic
-	r.persist.engine.ReportFailure(engine.FromAOF, &r.ctx, row, fatal)
+	r.persist.engine.ReportFailure(r.origin, &r.ctx, row, fatal)
 }
 
 // call acquires locks of the given class and runs a handler. If the command cannot lock a linked key (see
@@ -206,14 +207,17 @@ func (r *replayer) selectDB(args [][]byte) (err error) {
 // errors there.
 func (p *Persistence) loadAOF(set *aof.Set, workers []*keyspace.Worker, state *Loading) (outcome aof.Outcome) {
 	var lineage changelog.LineageReader
-	p.replay(workers, state, &lineage, func(h *aof.Handler) { outcome = set.Load(h, p.cfg.AofLoadTruncated) })
+	p.replay(engine.FromAOF, workers, state, &lineage, func(h *aof.Handler) {
+		outcome = set.Load(h, p.cfg.AofLoadTruncated)
+	})
 	state.Stream.lineage = lineage.Lineage()
 	return outcome
 }
 
 // replay calls read with a handler that executes the commands of an append-only file or a journal.
 func (p *Persistence) replay(
-	workers []*keyspace.Worker, state *Loading, lineage *changelog.LineageReader, read func(*aof.Handler),
+	origin *engine.Origin, workers []*keyspace.Worker, state *Loading, lineage *changelog.LineageReader,
+	read func(*aof.Handler),
 ) {
 	w := workers[0]
 	w.NoEvents = true
@@ -222,7 +226,7 @@ func (p *Persistence) replay(
 		exclusively(w, p.engine.ApplyExpiryMode)
 		w.NoEvents = false
 	}()
-	r := p.newReplayer(w)
+	r := p.newReplayer(w, origin)
 	delay := snapshot.Delay{Read: func() int {
 		r.enter(cmdtable.LockNone)
 		defer r.leave(cmdtable.LockNone)
@@ -271,7 +275,7 @@ func (p *Persistence) embeddedCommandRunner(w *keyspace.Worker) (run func(db int
 	mode := p.space.ExpiryMode()
 	run = func(db int, args [][]byte) error {
 		if r == nil {
-			r = p.newReplayer(w)
+			r = p.newReplayer(w, engine.FromAOF)
 			p.setExpiryMode(w, keyspace.ExpireKeep)
 		}
 		r.ctx.DB = p.space.DB(db)

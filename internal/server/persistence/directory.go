@@ -179,6 +179,9 @@ const (
 
 // CloseFiles closes the AOF and the journal at shutdown. The gate must be held exclusively.
 func (p *Persistence) CloseFiles(how Exit) {
+	if how != ExitAbruptly && !p.AOF.Enabled() && p.dirty() != p.savedDirty {
+		p.reportRecordError(p.dir.OutdateAOF())
+	}
 	p.closeAOF(how == ExitSaved)
 	p.stopJournal(lastPart)
 	p.awaitJournalClosed()

@@ -38,6 +38,13 @@ type journalState struct {
 	delay   time.Duration // from the last failure to retryAt
 	// yields is set after the journal has given its space to a snapshot, which must not start it again.
 	yields bool
+	// isOrphan is set while another program has removed or replaced a file that the journal needs; see checkJournal.
+	isOrphan atomic.Bool
+	checking atomic.Bool
+	// Used only by the cron.
+	checkedAt  int64 // Unix time in seconds
+	checkedEnd int64 // the value of changelog.Log.Journal.End then
+
 	// mustFree is set, by any goroutine, if another file has found the disk full.
 	mustFree atomic.Bool
 }
@@ -115,6 +122,7 @@ func (p *Persistence) setJournalBase(start, size int64) {
 	}
 	j.hasBase, j.err = true, nil
 	j.start, j.baseSize = start, size
+	j.isOrphan.Store(false)
 }
 
 // rebaseJournal starts a new journal after the dataset has been loaded from the RDB file. The gate must be held
@@ -184,8 +192,8 @@ func isDiskFull(err error) bool {
 	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }
 
-// failJournal stops the journal because of an error, and frees its space if the disk is full. The gate must be held
-// exclusively.
+// failJournal stops the journal because of an error. If it has helped to fill the disk, it frees its space. The gate
+// must be held exclusively.
 func (p *Persistence) failJournal(err error) {
 	j := &p.journal
 	reason := logfile.Strerror(err)
@@ -199,7 +207,7 @@ func (p *Persistence) failJournal(err error) {
 			"writes since the last one.", reason)
 	}
 	j.err = err
-	if isDiskFull(err) {
+	if writer := j.writer.Load(); isDiskFull(err) && writer != nil && j.hasBase && writer.Stats().Written != 0 {
 		p.stopJournal(0)
 	} else {
 		p.stopJournal(lastPart)
@@ -217,6 +225,7 @@ func (p *Persistence) freeJournal(err error) bool {
 		return false
 	}
 	p.failJournal(err)
+	p.stopJournal(0)
 	p.awaitJournalClosed()
 	parts, _ := p.dir.List()
 	j.yields = len(parts) == 0
@@ -328,19 +337,41 @@ func (p *Persistence) tickJournal(w *keyspace.Worker, now time.Time) {
 	writer.Tick(now, p.engine.Cron.Period())
 	w.Enter()
 	isUnfit := p.journalIsUnfit()
+	p.checkJournal(writer, now)
 	w.Leave()
 	if isUnfit {
 		w.Exclusively(p.stopUnfitJournal)
 	}
 }
 
+// checkJournal looks for the files of the journal in the background, once a second while there are writes. It only
+// reports their loss, because an operator who has removed them may not want a snapshot. The caller must hold the gate.
+func (p *Persistence) checkJournal(writer *journal.Writer, now time.Time) {
+	j, end := &p.journal, p.changes.Journal.End.Load()
+	if !j.hasBase || p.saving != nil || j.checkedAt == now.Unix() || j.checkedEnd == end || j.checking.Swap(true) {
+		return
+	}
+	j.checkedAt, j.checkedEnd = now.Unix(), end
+	dir := p.dir
+	go func() {
+		defer crash.Guard()
+		defer j.checking.Store(false)
+		writer.AwaitWritten() // which creates the part
+		isOrphan := !dir.HasJournal() && j.writer.Load() == writer && writer.Err() == nil && !writer.Stalled()
+		if !j.isOrphan.Swap(isOrphan) && isOrphan {
+			p.log.Warningf("Another program has removed or replaced %s or its journal. Until the next snapshot, a "+
+				"crash loses writes.", dir.RDB)
+		}
+	}()
+}
+
 // infoJournal writes the INFO fields about the journal.
 func (p *Persistence) infoJournal(i *infotext.Writer) {
 	j := &p.journal
 	writer, isWanted := j.writer.Load(), p.wantsJournal()
-	isStalled := writer != nil && writer.Stalled()
+	isImpaired := writer != nil && (writer.Stalled() || j.isOrphan.Load())
 	i.Num("journal_enabled", infotext.Flag(isWanted))
-	i.Num("journal_active", infotext.Flag(writer != nil && j.hasBase && !isStalled))
-	i.Word("journal_last_write_status", infotext.OkOrErr(!isWanted || (j.err == nil && !isStalled)))
+	i.Num("journal_active", infotext.Flag(writer != nil && j.hasBase && !isImpaired))
+	i.Word("journal_last_write_status", infotext.OkOrErr(!isWanted || (j.err == nil && !isImpaired)))
 	i.Num("journal_current_size", p.journalSize())
 }

@@ -107,7 +107,7 @@ func (s *Startup) loadWithJournal(state *Loading) (err error) {
 		state.Total.Add(part.Size)
 	}
 	var lineage changelog.LineageReader
-	p.replay(p.Loaders, state, &lineage, func(h *aof.Handler) {
+	p.replay(engine.FromJournal, p.Loaders, state, &lineage, func(h *aof.Handler) {
 		if _, err = p.loadRDBAtStart(state, p.dir.RDB, mode); err != nil {
 			return
 		}
