@@ -361,6 +361,35 @@ func TestStartOnAFullDiskKeepsTheJournal(t *testing.T) {
 	})
 }
 
+func TestJournalStaysIfNoSnapshotFitsWithoutIt(t *testing.T) {
+	play(t, "--rdbcompression no", func(s server, _ *world.World) {
+		s.Must("SET", "a", strings.Repeat("x", 32<<10))
+		s.do("SAVE", "SET b 1")
+		s.FillDisk()
+		s.set("lost")
+		s.AwaitInfo("journal_last_write_status", "err")
+		if reply, err := s.Do("SAVE"); err != nil || !reply.IsError() {
+			s.t.Fatalf("SAVE got %s, %v", reply, err)
+		}
+		s.crash()
+		s.wantKeys("a", "b")
+	})
+}
+
+func TestSnapshotForTheJournalSparesABackupThatArrivesMeanwhile(t *testing.T) {
+	play(t, "--auto-aof-rewrite-min-size 16kb", func(s server, _ *world.World) {
+		s.do("SET a 1", "SAVE", "CONFIG SET rdb-key-save-delay 5000000")
+		b := s.backUp("dump.rdb")
+		s.fill(32 << 10)
+		s.AwaitInfo("rdb_bgsave_in_progress", "1")
+		s.restore(b)
+		s.awaitSnapshots()
+		s.shutdown("NOSAVE")
+		s.Start()
+		s.wantKeys("a")
+	})
+}
+
 func TestJournalYieldsItsSpaceToASnapshot(t *testing.T) {
 	for _, command := range []string{"SAVE", "BGSAVE", "SHUTDOWN"} {
 		t.Run(command, func(t *testing.T) {

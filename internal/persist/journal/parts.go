@@ -48,6 +48,17 @@ func (f Files) List() (parts []int64, err error) {
 	return parts, err
 }
 
+// Size returns the total size of the parts whose numbers are less than to, as far as they can be found.
+func (f Files) Size(to int64) (size int64) {
+	parts, _ := f.List()
+	for _, part := range parts {
+		if info, err := f.FS.Stat(f.Path(part)); err == nil && part < to {
+			size += info.Size()
+		}
+	}
+	return size
+}
+
 // Remove removes the parts whose numbers are at least from, and less than to.
 func (f Files) Remove(from, to int64) error {
 	parts, err := f.List()

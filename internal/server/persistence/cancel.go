@@ -89,5 +89,10 @@ func (p *Persistence) installUnlessCanceled(b *BackgroundSave, file *File, name 
 	if b.IsCanceled() {
 		return ErrCanceled
 	}
+	if b.forJournal {
+		if err := p.checkReplaceable(filepath.Join(file.dir, name)); err != nil {
+			return err
+		}
+	}
 	return p.installRDB(file, name, b.point)
 }

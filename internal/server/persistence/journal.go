@@ -2,8 +2,8 @@ package persistence
 
 import (
 	"errors"
-	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -31,7 +31,8 @@ type journalState struct {
 	firstPart int64 // of writer
 	hasBase   bool  // the RDB file is the base of writer; otherwise a running snapshot will be
 	start     int64 // the position in writer at which the base ends; negative after a replay
-	baseSize  int64
+	baseSize  int64 // of the file
+	baseBytes int64 // see datasetBytes
 
 	err     error // why the journal has stopped although it is wanted, or nil
 	retryAt time.Time
@@ -122,6 +123,7 @@ func (p *Persistence) setJournalBase(start, size int64) {
 	}
 	j.hasBase, j.err = true, nil
 	j.start, j.baseSize = start, size
+	j.baseBytes = p.datasetBytes()
 	j.isOrphan.Store(false)
 }
 
@@ -207,29 +209,39 @@ func (p *Persistence) failJournal(err error) {
 			"writes since the last one.", reason)
 	}
 	j.err = err
-	if writer := j.writer.Load(); isDiskFull(err) && writer != nil && j.hasBase && writer.Stats().Written != 0 {
+	writer := j.writer.Load()
+	if isDiskFull(err) && writer != nil && j.hasBase && writer.Stats().Written != 0 && p.journalBlocksSnapshot() {
 		p.stopJournal(0)
 	} else {
 		p.stopJournal(lastPart)
 	}
 }
 
+// journalBlocksSnapshot reports whether a snapshot is likely to fit on the disk without the journal. If not, Redis
+// could not save either, and removing the journal would only lose its writes. The caller must hold the gate.
+func (p *Persistence) journalBlocksSnapshot() bool {
+	need := float64(p.identify(p.dir.RDB).Size)
+	if now, then := p.datasetBytes(), p.journal.baseBytes; now < then {
+		need *= float64(now) / float64(then)
+	}
+	available, _ := p.engine.FS.Available(filepath.Dir(p.dir.RDB)) // 0 if unknown
+	size := p.dir.Size(lastPart)
+	return p.dir.IsClaimed() && size != 0 && float64(available+size) >= need
+}
+
+func (p *Persistence) datasetBytes() int64 { return p.space.UsedMemory() + p.space.ColdBytes() }
+
 // freeJournal removes the journal if err says that a snapshot has found the disk full, and reports whether it is worth
 // trying again. The gate must be held exclusively.
 func (p *Persistence) freeJournal(err error) bool {
-	j := &p.journal
-	if !isDiskFull(err) {
-		return false
-	}
-	if parts, _ := p.dir.List(); len(parts) == 0 || !p.dir.IsClaimed() { // an error leaves the snapshot's to report
+	if !isDiskFull(err) || !p.journalBlocksSnapshot() {
 		return false
 	}
 	p.failJournal(err)
 	p.stopJournal(0)
 	p.awaitJournalClosed()
-	parts, _ := p.dir.List()
-	j.yields = len(parts) == 0
-	return j.yields
+	p.journal.yields = p.dir.Size(lastPart) == 0
+	return p.journal.yields
 }
 
 // noteWriteError lets the journal free its space soon, if err says that the disk is full. Any goroutine may call it.
@@ -302,18 +314,20 @@ func (p *Persistence) journalNeedsSnapshot(now time.Time) bool {
 // own, gives way to SAVE and BGSAVE, and stops no writes if it fails. w must hold the gate exclusively.
 func (p *Persistence) saveForJournal(w *keyspace.Worker) {
 	j := &p.journal
-	if path := p.rdbPath(); !p.mayReplace(path) {
+	p.renameMu.Lock()
+	err := p.checkReplaceable(p.rdbPath())
+	p.renameMu.Unlock()
+	if err != nil {
 		j.hasMoved = false
 		if j.writer.Load() == nil || p.journalIsOutgrown() {
-			p.failJournal(fmt.Errorf("it needs a snapshot, and %s was not written by this server", path))
+			p.failJournal(err)
 		}
 		return
 	}
 	p.followRDBPath()
 	if _, ok := p.newJournal(); ok {
 		p.log.Noticef("The journal needs a new snapshot. Saving...")
-		p.StartSave(w)
-		p.saving.forJournal = true
+		p.startSave(w, true)
 	}
 }
 

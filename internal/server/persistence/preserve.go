@@ -69,12 +69,14 @@ func (p *Persistence) setKnownFile(path string) {
 	}
 }
 
-// mayReplace reports whether a save to path would destroy nothing but an earlier snapshot of this server.
-func (p *Persistence) mayReplace(path string) bool {
-	p.renameMu.Lock()
-	defer p.renameMu.Unlock()
+// checkReplaceable returns an error if a save to path would destroy anything but an earlier snapshot of this server.
+// The caller must hold renameMu.
+func (p *Persistence) checkReplaceable(path string) error {
 	file := p.identify(path)
-	return file == fileIdentity{} || file == p.knownFile || file == p.firstRDB || p.passedOver != ""
+	if file == (fileIdentity{}) || file == p.knownFile || file == p.firstRDB || p.passedOver != "" {
+		return nil
+	}
+	return fmt.Errorf("a snapshot would replace %s, which this server has not written", path)
 }
 
 // installSavedRDB gives a complete file its final name, making it the server's RDB file. If a canceled snapshot had
@@ -143,13 +145,7 @@ func (p *Persistence) preserveDisownedJournal(file *File, point *savePoint) erro
 	if !p.disowned || !dir.IsClaimed() {
 		return nil
 	}
-	parts, _ := dir.List() // then they cannot be removed either
-	size := p.identify(dir.RDB).Size
-	for _, part := range parts {
-		if part < point.firstPart {
-			size += p.identify(dir.Path(part)).Size
-		}
-	}
+	size := p.identify(dir.RDB).Size + dir.Size(point.firstPart)
 	if size < shrinkFactor*p.identify(filepath.Join(file.dir, file.tempName)).Size {
 		return nil
 	}

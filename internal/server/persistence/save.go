@@ -265,14 +265,16 @@ func tempRDB() string { return fmt.Sprintf("temp-%d.rdb", os.Getpid()) }
 func tempBackgroundRDB() string { return fmt.Sprintf("temp-bg-%d.rdb", os.Getpid()) }
 
 // StartSave starts BGSAVE. w must hold the gate exclusively, and no snapshot may be running.
-func (p *Persistence) StartSave(w *keyspace.Worker) {
+func (p *Persistence) StartSave(w *keyspace.Worker) { p.startSave(w, false) }
+
+func (p *Persistence) startSave(w *keyspace.Worker, forJournal bool) {
 	p.withdraw(forSave)
 	p.lastSaveAttempt = time.Now().Unix()
 	p.saves++
 	point := p.markSave(w)
 	b := p.BeginRDB(w, snapshot.Options(p.cfg, p.cfg.RdbVersion))
 	p.saving, b.isBGSAVE = b, true
-	b.point = point
+	b.point, b.forJournal = point, forJournal
 	p.log.Noticef("Background saving started by pid %d", os.Getpid())
 	go p.runSave(b, p.cfg.Dir(), p.cfg.Dbfilename, p.cfg.RdbSaveIncrementalFsync)
 }
