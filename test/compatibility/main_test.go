@@ -35,6 +35,8 @@ var fixtures = []fixture{
 	{"index-segment", writeSegment, checkSegment},
 	{"aof", writeAOF("yes"), checkAOF},
 	{"aof-without-preamble", writeAOF("no"), checkAOF},
+	{"journal", writeJournal, checkRDB},
+	{"later-aof", writeLaterAOF, checkRDB},
 	{"compression-note", writeCompressionNote, checkCompressionNote},
 	{"crashed-master", writeCrashedMaster, checkCrashedMaster},
 	{"replicated-aof", writeReplicatedAOF, checkReplicatedAOF},

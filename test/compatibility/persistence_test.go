@@ -129,6 +129,23 @@ func checkAOF(t *testing.T, r release, dir string) {
 	checkLoaded(t, r, start(t, dir, "--appendonly", "yes", "--aof-load-truncated", "no"))
 }
 
+// writeJournal writes what a crash leaves of a server with save rules.
+func writeJournal(t *testing.T, r release, dir string) {
+	live := t.TempDir()
+	c := startSource(t, r, live, "--save", "3600 1")
+	c.Must(t, "SAVE")
+	r.write(t, c, logPart, dataScript)
+	must(t, os.CopyFS(dir, os.DirFS(live)))
+}
+
+// writeLaterAOF writes an RDB file, an AOF with more data, and the record that makes a server load that without being
+// configured to.
+func writeLaterAOF(t *testing.T, r release, dir string) {
+	c := startSource(t, r, dir, "--appendonly", "yes")
+	c.Must(t, "SAVE")
+	r.write(t, c, logPart, dataScript)
+}
+
 // writeCompressionNote writes an AOF in which only a note among the commands says that compression is on.
 func writeCompressionNote(t *testing.T, _ release, dir string) {
 	c := start(t, dir, "--appendonly", "yes")
