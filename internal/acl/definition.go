@@ -96,7 +96,8 @@ func (us *Users) define(p *permissions, definition []string, applyRoot func(rule
 		} else if err := apply(rule); err != nil {
 			errs = append(errs, fmt.Errorf("rule '%s': %w", rule, err))
 			isUnknownCommand := errors.Is(err, ErrUnknown) && !strings.HasPrefix(rule, "-@")
-			mayRestrict = mayRestrict || !(isUnknownCommand || errors.Is(err, ErrNoRole))
+			onlyGrants := errors.Is(err, ErrNoRole) || errors.Is(err, errSpaceInArg)
+			mayRestrict = mayRestrict || !(isUnknownCommand || onlyGrants)
 		}
 	}
 	if mayRestrict {

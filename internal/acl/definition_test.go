@@ -11,7 +11,7 @@ func TestDefinitionRecreatesTheUser(t *testing.T) {
 	for _, rules := range [][]string{
 		{},
 		{"on", "nopass", "allkeys", "allchannels", "+@all", "-@dangerous", "+config|get", "skip-sanitize-payload"},
-		{"on", ">a", ">b", "%R~*", "%W~*", "~x", "~", "&news", "db=1,2", "+select|a b"},
+		{"on", ">a", ">b", "%R~*", "%W~*", "~x", "~", "&news", "db=1,2", "+select|a"},
 		{"resetdbs", `(+get "~a)" "~b\"")`, "(+set ~\xff)"},
 	} {
 		source, target := NewUsers(cmdtable.ServerTable(), false), NewUsers(cmdtable.ServerTable(), true)
@@ -30,6 +30,7 @@ func TestDefinitionRecreatesTheUser(t *testing.T) {
 func TestDefinitionOfAnotherVersion(t *testing.T) {
 	for rule, want := range map[string]Verdict{
 		"+newcommand": Allowed, "-newcommand": Allowed, "+@new": Allowed, "-@new": DeniedCommand, "new": DeniedCommand,
+		"+select|a b": Allowed,
 	} {
 		us := NewUsers(cmdtable.ServerTable(), false)
 		if us.DefineUser("u", []string{"on", "+@all", rule, "allkeys"}) == nil {

@@ -4,7 +4,10 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"encoding/hex"
+	"slices"
 	"strings"
+
+	"vermilion/internal/base/words"
 )
 
 // Flags returns the user's flags in the order of ACL GETUSER. If brief is set, the default flag sanitize-payload is
@@ -77,23 +80,36 @@ func (us *Users) Digest(brief bool) string {
 
 // String returns the ACL rules that recreate the permissions.
 func (p permissions) String() string {
-	var words []string
-	for i := range p {
-		d := p[i].describe()
-		channels := d.Channels
-		if !p[i].allChannels {
-			channels = strings.TrimSpace("resetchannels " + channels)
+	texts := []string{strings.Join(p[0].lineRules(), " ")}
+	for i := range p[1:] {
+		rules := p[1+i].lineRules()
+		for j, rule := range rules {
+			// Between parentheses, quotes are interpreted, and a word that ends with ")" is the last.
+			if strings.ContainsAny(rule, `"'`) || strings.HasSuffix(rule, ")") {
+				rules[j] = string(words.AppendQuoted(nil, rule))
+			}
 		}
-		if p[i].databases.restricted {
-			channels += " " + d.Databases
-		}
-		text := strings.TrimSpace(d.Keys + " " + channels + " " + d.Commands)
-		if i > 0 {
-			text = "(" + text + ")"
-		}
-		words = append(words, text)
+		texts = append(texts, "("+strings.Join(rules, " ")+")")
 	}
-	return strings.Join(words, " ")
+	return strings.Join(texts, " ")
+}
+
+// lineRules returns the rules of the selector in the order of a line of an ACL file.
+func (s *selector) lineRules() []string {
+	d := s.describe()
+	split := func(text string) []string { return strings.FieldsFunc(text, func(r rune) bool { return r == ' ' }) }
+	rules := split(d.Keys)
+	if i := slices.Index(rules, "~*"); i >= 0 && i < len(rules)-1 { // no pattern may follow "~*"
+		rules[i] = "%RW~*"
+	}
+	if !s.allChannels {
+		rules = append(rules, "resetchannels")
+	}
+	rules = append(rules, split(d.Channels)...)
+	if s.databases.restricted {
+		rules = append(rules, d.Databases)
+	}
+	return append(rules, split(d.Commands)...)
 }
 
 // Selector is the text form of a selector, as ACL GETUSER shows it.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/cmdtable"
 )
 
@@ -132,9 +133,15 @@ func (us *Users) Replace(path, text string) (deleted []*User, err error) {
 	var errs strings.Builder
 	for _, kind := range kinds {
 		for i, line := range strings.Split(text, "\n") {
-			words := strings.Split(strings.Trim(line, " \t\r\n"), " ")
-			if words[0] != "" && (words[0] == "role") == (kind == "role") {
-				errs.WriteString(next.loadLine(path, i+1, words))
+			words := splitLine(line)
+			if len(words) == 0 || (words[0] == "role") != (kind == "role") {
+				continue
+			}
+			if lineErrs := next.loadLine(path, i+1, words); lineErrs != "" {
+				errs.WriteString(lineErrs)
+				if hint := textfile.Hint(line); hint != "" {
+					errs.WriteString(hint[1:] + " ")
+				}
 			}
 		}
 	}
@@ -158,6 +165,24 @@ func (us *Users) Replace(path, text string) (deleted []*User, err error) {
 		us.put(u)
 	}
 	return deleted, nil
+}
+
+// splitLine returns the words of a line of an ACL file. A comment has none.
+func splitLine(line string) (words []string) {
+	line = strings.Trim(line, " \t\r\n")
+	if strings.HasPrefix(line, "#") {
+		return nil
+	}
+	for word := range strings.SplitSeq(line, " ") {
+		word = strings.Trim(word, "\t")
+		if word != "" {
+			words = append(words, word)
+		}
+	}
+	if strings.HasPrefix(line, "user  on ") || strings.HasPrefix(line, "user  off ") { // Text wrote an empty name
+		return slices.Insert(words, 1, "")
+	}
+	return words
 }
 
 // loadLine creates the user or role on line n and returns its error messages, if any.
@@ -187,7 +212,6 @@ func (us *Users) loadLine(path string, n int, words []string) (errs string) {
 	apply, commit := us.begin(kind, name)
 	reported := false
 	for _, rule := range rules {
-		rule = strings.Trim(rule, "\t\r\n")
 		err := apply(rule)
 		switch {
 		case errors.Is(err, ErrUnknown) || errors.Is(err, ErrNoRole):

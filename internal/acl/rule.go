@@ -30,6 +30,9 @@ const (
 	ErrNoRole        RuleError = "The specified ACL role does not exist"
 )
 
+// errSpaceInArg refuses a rule that no line of a file could hold.
+const errSpaceInArg RuleError = "The first argument in a rule can't contain spaces or null characters"
+
 // truncateAtNul returns rule up to its first zero byte, as Redis prints it in errors.
 func truncateAtNul(rule string) string {
 	rule, _, _ = strings.Cut(rule, "\x00")
@@ -266,6 +269,8 @@ func (s *selector) applyCommand(name string, on bool) error {
 		return ErrSubcommandArg
 	case arg == "":
 		return ErrSyntax
+	case !ValidName(arg):
+		return errSpaceInArg
 	case row.Sub != nil:
 		return ErrUnknown
 	default:

@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"vermilion/internal/base/budget"
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/storage/entry"
@@ -47,9 +48,9 @@ func (c *Ctx) jsonArg(i int, errPrefix string) (v json.Value, ok bool) {
 	v, err := json.Parse(nil, text, depth)
 	switch {
 	case errors.Is(err, json.ErrNotUTF8):
-		c.Error(errJSONUTF8)
+		c.Error(errJSONUTF8 + textfile.MarkHint(text))
 	case err != nil:
-		c.Error(errPrefix + err.Error())
+		c.Error(errPrefix + err.Error() + textfile.MarkHint(text))
 	}
 	return v, err == nil
 }

@@ -441,7 +441,7 @@ type Config struct {
 
 	startDir  string            // the working directory before the configuration was loaded
 	parsing   bool              // lines are being read; their order must not matter to limits that depend on each other
-	overrides string            // the lines from standard input and the command line
+	overrides []source          // standard input and the command line
 	includes  map[string]string // maps the path of each include line to its absolute path
 
 	params []*Param          // all parameter declarations, in the order of table_*.go; each points to a field above

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
+
+	"vermilion/internal/base/textfile"
 )
 
 // FuzzLoad checks that any accepted configuration survives a rewrite and reload unchanged.
@@ -16,7 +18,8 @@ func FuzzLoad(f *testing.F) {
 	f.Add([]byte("bind \"\" p"))
 	f.Add([]byte("client-output-buffer-limit normal 99999999999gb 1 1\nsentinel x\nuser a\nreplicaof a 1"))
 	f.Fuzz(func(t *testing.T, conf []byte) {
-		lower := bytes.ToLower(conf)
+		decoded, _ := textfile.Decode(conf) // Load reports the error
+		lower := bytes.ToLower([]byte(decoded))
 		// Skip directives that would open arbitrary files, and escapes that could spell them.
 		for _, w := range []string{"include", "logfile", "\\", "'", "dir"} {
 			if bytes.Contains(lower, []byte(w)) {
@@ -27,7 +30,7 @@ func FuzzLoad(f *testing.F) {
 		if err != nil {
 			return
 		}
-		text := c.Rewritten(string(conf), RewriteOptions{})
+		text := c.Rewritten(decoded, RewriteOptions{})
 		again, err := Load([]string{"x", "-"}, fuzzHost([]byte(text)))
 		if err != nil {
 			t.Fatalf("rewritten configuration is refused: %v\n%s", err, text)

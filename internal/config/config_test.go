@@ -434,7 +434,7 @@ func TestLinesOfOtherBuilds(t *testing.T) {
 		`tls-expected-peer-name ""`: true, `tls-expected-peer-name "a.example b.example"`: true,
 		`tls-expected-peer-name " "`: false, `tls-expected-peer-name "a\tb"`: false,
 	} {
-		if err := newLoader(Defaults()).parse(line); (err == nil) != isSafe {
+		if err := newLoader(Defaults()).parse([]source{{"test", line}}); (err == nil) != isSafe {
 			t.Errorf("%s: got %v; want it accepted: %v", line, err, isSafe)
 		}
 	}

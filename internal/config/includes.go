@@ -26,7 +26,7 @@ func (c *Config) Rewritten(old string, o RewriteOptions) string {
 	if !slices.ContainsFunc(strings.Split(old, "\n"), func(line string) bool { return includePath(line) != "" }) {
 		return text
 	}
-	reloaded, err := c.readBack(text)
+	reloaded, err := c.readBack(source{c.ConfigFile, text})
 	if err == nil {
 		atEnd := c.differingParams(reloaded)
 		kept, ok := o.withoutIncluded(reloaded.Directives)
@@ -37,7 +37,7 @@ func (c *Config) Rewritten(old string, o RewriteOptions) string {
 			w.atEnd = atEnd
 			c.rewrite(w, kept)
 		})
-		if reloaded, err = c.readBack(text); ok && err == nil && len(c.differingParams(reloaded)) == 0 {
+		if reloaded, err = c.readBack(source{c.ConfigFile, text}); ok && err == nil && len(c.differingParams(reloaded)) == 0 {
 			return text
 		}
 	}
@@ -96,8 +96,8 @@ func paramLines(p *Param) string {
 	return w.text()
 }
 
-// readBack parses text as a new process would, starting in this process's initial working directory.
-func (c *Config) readBack(text string) (*Config, error) {
+// readBack parses sources as a new process would, starting in this process's initial working directory.
+func (c *Config) readBack(sources ...source) (*Config, error) {
 	reloaded, dir := defaultsFor(c.Sentinel), c.startDir
 	reloaded.Host = Host{
 		FS:    c.Host.FS,
@@ -116,7 +116,7 @@ func (c *Config) readBack(text string) (*Config, error) {
 			return err
 		},
 	}
-	return reloaded, newLoader(reloaded).parse(dropAfterNUL(text))
+	return reloaded, newLoader(reloaded).parse(sources)
 }
 
 // inlineIncludes returns text with each include line commented out and followed by the included file's contents.
@@ -133,8 +133,10 @@ func (c *Config) inlineIncludes(text string, depth int) string {
 			path = absPath
 		}
 		// an unreadable or too deeply nested file is left out
-		if inner, err := c.readConfig(path); err == nil && depth < maxIncludes {
-			b.WriteString(strings.TrimSuffix(c.inlineIncludes(inner, depth+1), "\n") + "\n")
+		if sources, err := c.readConfig(path); err == nil && depth < maxIncludes {
+			for _, s := range sources {
+				b.WriteString(strings.TrimSuffix(c.inlineIncludes(s.text, depth+1), "\n") + "\n")
+			}
 		}
 	}
 	return b.String()

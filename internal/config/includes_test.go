@@ -140,11 +140,11 @@ func TestRewrittenFileLoads(t *testing.T) {
 		t.Fatal(err)
 	}
 	const user = `user o'neil on ~a"b`
-	reloaded, err := c.readBack(c.Rewritten("", RewriteOptions{ACL: []string{user}}))
+	reloaded, err := c.readBack(source{"test", c.Rewritten("", RewriteOptions{ACL: []string{user}})})
 	if err != nil || strings.Join(reloaded.Directives[0].Words, " ") != user {
 		t.Errorf("got %v, %v", reloaded.Directives, err)
 	}
-	if _, err := c.readBack("array-sparse-kmax 2"); err == nil {
+	if _, err := c.readBack(source{"test", "array-sparse-kmax 2"}); err == nil {
 		t.Error("a maximum below the minimum is accepted")
 	}
 }

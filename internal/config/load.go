@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"vermilion/internal/base/logfile"
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/base/words"
 )
 
@@ -31,6 +32,7 @@ type FileError struct {
 
 	IsOption   bool   // the line was made from an option on the command line
 	Suggestion string // the known name that the line's first word resembles, if that is unknown
+	Included   string // the line's place, such as "line 2 of a.conf", if it is in an included file
 }
 
 // Error returns the line and the reason.
@@ -56,14 +58,17 @@ func (e *FileError) Report() string {
 		fmt.Fprintf(&b, "Reading the configuration file, at line %d\n>>> '%s'\n", e.Line, e.Text)
 	}
 	b.WriteString(e.Reason + "\n")
+	if e.Included != "" {
+		fmt.Fprintf(&b, "That is %s.\n", e.Included)
+	}
 	if e.Suggestion != "" {
 		fmt.Fprintf(&b, "Did you mean '%s%s'?\n", dashes, e.Suggestion)
 	}
 	return b.String()
 }
 
-// An OpenError reports that a configuration file cannot be opened. redis-server logs it as a warning and exits with
-// status 1.
+// An OpenError reports that a configuration file cannot be opened, or is not text. redis-server logs it as a warning
+// and exits with status 1.
 type OpenError struct {
 	Path string
 	Err  error
@@ -119,7 +124,7 @@ type loader struct {
 	// instead of appending to them.
 	includeEnded  bool
 	depth         int
-	firstOption   int             // the number of the first line that comes from the command line; 0 if there is none
+	at            place           // of the current line
 	explicitlySet map[*Param]bool // the parameters that a line has set
 }
 
@@ -129,68 +134,41 @@ func newLoader(c *Config) *loader { return &loader{c: c, explicitlySet: map[*Par
 // stack or file descriptors.
 const maxIncludes = 100
 
-func (l *loader) load(cl commandLine) error {
-	var all strings.Builder
+func (l *loader) load(cl commandLine) (err error) {
+	var sources []source
 	if cl.file {
-		text, err := l.c.readConfig(l.c.ConfigFile)
-		if err != nil {
+		if sources, err = l.c.readConfig(l.c.ConfigFile); err != nil {
 			return err
 		}
-		all.WriteString(text)
 	}
-	fileSize := all.Len()
 	if cl.stdin {
 		l.c.warn("Reading config from stdin")
 		if l.c.Host.Stdin != nil {
-			text, err := io.ReadAll(l.c.Host.Stdin)
+			text, err := decode(io.ReadAll(l.c.Host.Stdin))
 			if err != nil {
 				return &OpenError{"-", err}
 			}
-			all.WriteString(dropAfterNUL(string(text)))
+			l.c.overrides = append(l.c.overrides, source{"standard input", text})
 		}
 	}
-	all.WriteString("\n")
-	l.firstOption = strings.Count(all.String(), "\n") + 1
-	all.WriteString(cl.options)
-	l.c.overrides = all.String()[fileSize:]
-	return l.parse(all.String())
+	l.c.overrides = append(l.c.overrides, source{commandLineSource, "\n" + cl.options})
+	return l.parse(append(sources, l.c.overrides...))
 }
 
 // Reload returns the configuration that Load would return now for the same command line and standard input. It does
 // not change c or the process. Any goroutine may call it.
 func (c *Config) Reload() (*Config, error) {
 	if c.ConfigFile == "" {
-		return c.readBack(c.overrides)
+		return c.readBack(c.overrides...)
 	}
 	if info, err := c.FS().Stat(c.ConfigFile); err == nil && !info.Mode().IsRegular() { // a pipe is read only once
 		return nil, fmt.Errorf("%s is not a regular file", c.ConfigFile)
 	}
-	text, err := c.readConfig(c.ConfigFile)
+	sources, err := c.readConfig(c.ConfigFile)
 	if err != nil {
 		return nil, err
 	}
-	return c.readBack(text + c.overrides)
-}
-
-// readConfig returns the contents of a file, or the concatenation of all files that match a pattern. A pattern without
-// matches is not an error. A directory reads as empty, as it does with C's stdio.
-func (c *Config) readConfig(path string) (string, error) {
-	paths := []string{path}
-	if strings.ContainsAny(path, "*?[") {
-		paths = expandPattern(c.FS(), c.Resolve(path))
-	}
-	var all strings.Builder
-	for _, p := range paths {
-		f, err := c.FS().OpenFile(c.Resolve(p), os.O_RDONLY, 0)
-		if err != nil {
-			return "", &OpenError{p, err}
-		}
-		// A read error is ignored, and the data read before it is used, as with Redis's fgets loop.
-		text, _ := io.ReadAll(f)
-		_ = f.Close() // the file is only read
-		all.WriteString(dropAfterNUL(string(text)))
-	}
-	return all.String(), nil
+	return c.readBack(append(sources, c.overrides...)...)
 }
 
 // Resolve resolves a relative path against the working directory that Host.Getwd provides for an embedded server.
@@ -202,33 +180,25 @@ func (c *Config) Resolve(path string) string {
 	return filepath.Join(c.Dir(), path)
 }
 
-// dropAfterNUL removes each zero byte together with the rest of its line and the line break. Redis does the same,
-// because it reads lines with fgets into C strings.
-func dropAfterNUL(text string) string {
-	for {
-		before, after, found := strings.Cut(text, "\x00")
-		if !found {
-			return text
-		}
-		_, after, _ = strings.Cut(after, "\n")
-		text = before + after
-	}
-}
-
-// parse applies the lines of text and then checks the constraints between parameters.
-func (l *loader) parse(text string) error {
+// parse applies the lines of the sources and then checks the constraints between parameters.
+func (l *loader) parse(sources []source) error {
 	l.includeEnded = false
 	l.c.parsing = true
-	for i, line := range strings.Split(text, "\n") {
-		line = strings.Trim(line, " \t\r\n")
-		if err := l.applyLine(line, i+1); err != nil {
-			var open *OpenError
-			var nested *FileError
-			if errors.As(err, &open) || errors.As(err, &nested) {
-				return err
+	before := 0 // Redis numbers the lines of all sources together
+	for _, s := range sources {
+		for i, line := range strings.Split(s.text, "\n") {
+			line = strings.Trim(line, " \t\r\n")
+			l.at = place{s.name, i + 1}
+			if err := l.applyLine(line, before+i+1); err != nil {
+				var open *OpenError
+				var nested *FileError
+				if errors.As(err, &open) || errors.As(err, &nested) {
+					return err
+				}
+				return l.lineError(line, before+i+1, err)
 			}
-			return l.lineError(line, i+1, err)
 		}
+		before += strings.Count(s.text, "\n")
 	}
 	l.includeEnded = true
 	l.c.parsing = l.depth != 0
@@ -240,8 +210,11 @@ func (l *loader) parse(text string) error {
 
 // lineError describes the error in a line.
 func (l *loader) lineError(line string, number int, err error) *FileError {
-	e := &FileError{Line: number, Text: line, Reason: err.Error()}
-	e.IsOption = l.depth == 0 && l.firstOption != 0 && number >= l.firstOption
+	e := &FileError{Line: number, Text: line, Reason: err.Error() + textfile.Hint(line)}
+	e.IsOption = l.at.source == commandLineSource
+	if l.depth > 0 {
+		e.Included = l.at.String()
+	}
 	if errors.Is(err, errBadDirective) {
 		words, _ := words.Strings(line)
 		e.Suggestion = l.c.suggest(lower(words[0]), e.IsOption)
@@ -385,20 +358,20 @@ func (l *loader) applyDirective(d Directive) error {
 }
 
 func (l *loader) include(path string) error {
-	l.depth++
-	if l.depth > maxIncludes {
+	if l.depth == maxIncludes {
 		return reason("Too many nested includes")
 	}
+	l.depth++
 	defer func() { l.depth-- }()
 	if l.c.includes == nil {
 		l.c.includes = map[string]string{}
 	}
 	l.c.includes[path] = l.c.absolute(path)
-	text, err := l.c.readConfig(path)
+	sources, err := l.c.readConfig(path)
 	if err != nil {
 		return err
 	}
-	return l.parse(text)
+	return l.parse(sources)
 }
 
 // lower converts the ASCII letters of s to lower case, like tolower in the C locale.

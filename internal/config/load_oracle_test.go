@@ -75,7 +75,6 @@ var fatalStarts = []struct{ conf, args string }{
 	{conf: "port 0\ninclude d/*.conf\nport 0\n"},
 	{conf: "port 0\ninclude d/[!2].conf\nhz y\n"},
 	{conf: "include none/*.conf\nport x"},
-	{conf: "include d\nport x"},
 	{conf: "include dir.conf"},
 	{conf: "logfile /nonexistent/x"},
 	{conf: "logfile /dev/null/x"},
@@ -87,7 +86,6 @@ var fatalStarts = []struct{ conf, args string }{
 	{conf: "user"},
 	{conf: "rename-command a"},
 	{conf: "rename-command nosuch x"},
-	{conf: "hz 10\x00\nbogus"},
 	{conf: "# ok\n  # ok too\n\t\n\"\"\n"},
 	{conf: "\"port\" \"abc\""},
 	{conf: "'po\\'rt' 1"},
@@ -123,7 +121,6 @@ var fatalStarts = []struct{ conf, args string }{
 	{args: "--replicaof|localhost|abc"},
 	{args: "--shutdown-on-sigint|save|nosave"},
 	{args: "bad.conf|hz|5"},
-	{args: "d|--hz|x"},
 	{args: "--|port"},
 }
 
@@ -199,7 +196,7 @@ func failure(args []string, dir string) (stderr string, log []string) {
 	})
 	var file *FileError
 	if errors.As(err, &file) {
-		file.IsOption, file.Suggestion = false, "" // see TestReportOfMistypedName
+		file.IsOption, file.Suggestion, file.Included = false, "", "" // see TestReportOfMistypedName and TestReportOfLine
 		return file.Report(), log
 	}
 	if err != nil {

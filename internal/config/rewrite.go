@@ -33,13 +33,13 @@ type Rewriter struct {
 	atEnd []string // options that must be written at the end, even at their default
 }
 
-// newRewriter parses the old file's text. Like Load, it drops text that follows a zero byte on a line.
+// newRewriter parses the old file's text.
 func newRewriter(text string) *Rewriter {
 	w := &Rewriter{oldLines: map[string][]int{}, processed: map[string]bool{}}
 	if text == "" {
 		return w
 	}
-	for i, line := range strings.Split(dropAfterNUL(text), "\n") {
+	for i, line := range strings.Split(text, "\n") {
 		line = strings.Trim(line, "\r\n\t ")
 		if line == "" || line[0] == '#' {
 			w.hasSignature = w.hasSignature || line == signature
@@ -148,7 +148,7 @@ func (c *Config) Rewrite(transform func(old string) (string, error)) error {
 	text, err := c.Text()
 	if err == nil {
 		// load included files into the page cache now, so that transform does not wait for the disk
-		_, _ = c.readBack(text)
+		_, _ = c.readBack(source{c.ConfigFile, text})
 		text, err = transform(text)
 	}
 	if err == nil {
@@ -162,11 +162,11 @@ func (c *Config) Rewrite(transform func(old string) (string, error)) error {
 
 // Text returns the contents of ConfigFile, or "" if the file does not exist.
 func (c *Config) Text() (string, error) {
-	text, err := fsys.ReadFile(c.FS(), c.ConfigFile)
+	text, err := c.ReadText(c.ConfigFile)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = nil
 	}
-	return string(text), err
+	return text, err
 }
 
 // RewriteText calls update with a Rewriter for oldText and returns the resulting text.
@@ -311,7 +311,7 @@ func overwriteFile(files fsys.FS, path, text string) error {
 func quoteACLLine(line string) string {
 	rules := strings.Split(line, " ")
 	for i, rule := range rules {
-		if strings.ContainsAny(rule, `"'`) {
+		if rule == "" || strings.ContainsAny(rule, `"'`) { // a user's name may be empty
 			rules[i] = string(words.AppendQuoted(nil, rule))
 		}
 	}

@@ -19,7 +19,7 @@ func TestReportOfMistypedName(t *testing.T) {
 		{"", "--Max_Memory_Policy x", bad + "Did you mean '--maxmemory-policy'?\n"},
 		{"", "--port x", option + "port\n>>> 'port \"x\"'\nargument couldn't be parsed into an integer\n"},
 		{"hz 5\nrequirepas x", "- --hz 7", file + "2\n>>> 'requirepas x'\n" + bad + "Did you mean 'requirepass'?\n"},
-		{"", "--include " + included, file + "4\n>>> 'helq 1'\n" + bad},
+		{"", "--include " + included, file + "4\n>>> 'helq 1'\n" + bad + "That is line 4 of " + included + ".\n"},
 		{"", "--include", bad},
 		{"", "--xy 1", bad},
 		{"", "--nothing-like-it 1", bad},

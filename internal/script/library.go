@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/base/words"
 	"vermilion/internal/script/lua"
 )
@@ -228,7 +229,7 @@ func validName(name string) bool {
 // newline that ends the shebang line, so that its line numbers match the original code.
 func parseHeader(code string) (name, language, body string, err error) {
 	if !strings.HasPrefix(code, "#!") {
-		return "", "", "", errors.New("ERR Missing library metadata")
+		return "", "", "", errors.New("ERR Missing library metadata" + textfile.MarkHint(code))
 	}
 	end := strings.IndexByte(code, '\n')
 	if end < 0 {

@@ -1,6 +1,7 @@
 package tlsconf
 
 import (
+	"bytes"
 	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
@@ -8,6 +9,9 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
+
+	"vermilion/internal/base/textfile"
 )
 
 // CertificateError and KeyError report a failure to load a certificate or its private key.
@@ -44,17 +48,29 @@ func withoutPath(err error) string {
 	return err.Error()
 }
 
-// loadKeyPair loads a PEM certificate chain and its PEM private key, which it decrypts with passphrase if needed. Any
+// readPEM returns the text of a PEM file in the form that package pem needs. That package silently skips a block whose
+// first or last line has anything else in it.
+func readPEM(file string) ([]byte, error) {
+	text, err := textfile.ReadTrimmed(file)
+	if before, _, joined := strings.Cut(text, "----------BEGIN"); joined {
+		const cause = "joins two PEM blocks; put a line end between them"
+		err = &os.PathError{Op: "read", Path: file,
+			Err: &textfile.LineError{Line: strings.Count(before, "\n") + 1, Cause: cause}}
+	}
+	return []byte(text), err
+}
+
+// LoadKeyPair loads a PEM certificate chain and its PEM private key, which it decrypts with passphrase if needed. Any
 // error is a *CertificateError or a *KeyError.
-func loadKeyPair(certFile, keyFile, passphrase string) (tls.Certificate, error) {
-	cert, err := os.ReadFile(certFile)
+func LoadKeyPair(certFile, keyFile, passphrase string) (tls.Certificate, error) {
+	cert, err := readPEM(certFile)
 	if err == nil {
 		err = checkCertificate(cert)
 	}
 	if err != nil {
 		return tls.Certificate{}, &CertificateError{certFile, err}
 	}
-	key, err := os.ReadFile(keyFile)
+	key, err := readPEM(keyFile)
 	if err == nil {
 		key, err = decryptKey(key, passphrase)
 	}
@@ -83,20 +99,18 @@ func checkCertificate(file []byte) error {
 	}
 }
 
-var errNoCACerts = errors.New("no certificate in PEM")
-
-// loadCAs loads the CA certificates from a file and from all files in a directory. Files in the directory that hold no
-// certificates are ignored. file and dir may each be empty. If both are empty, loadCAs returns a nil pool, which makes
+// LoadCAs loads the CA certificates from a file and from all files in a directory. Files in the directory that hold no
+// certificates are ignored. file and dir may each be empty. If both are empty, LoadCAs returns a nil pool, which makes
 // crypto/x509 use the system roots.
-func loadCAs(file, dir string) (*x509.CertPool, error) {
+func LoadCAs(file, dir string) (*x509.CertPool, error) {
 	if file == "" && dir == "" {
 		return nil, nil
 	}
 	pool := x509.NewCertPool()
 	if file != "" {
-		text, err := os.ReadFile(file)
+		text, err := readPEM(file)
 		if err == nil && !pool.AppendCertsFromPEM(text) {
-			err = errNoCACerts
+			err = fmt.Errorf("no certificate in the PEM file %s", file)
 		}
 		if err != nil {
 			return nil, err
@@ -105,15 +119,18 @@ func loadCAs(file, dir string) (*x509.CertPool, error) {
 	if dir != "" {
 		names, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is well formed
 		for _, name := range names {
-			if text, err := os.ReadFile(name); err == nil {
+			text, err := readPEM(name)
+			if err == nil {
 				pool.AppendCertsFromPEM(text)
+			} else if data, _ := os.ReadFile(name); bytes.Contains(data, []byte("-----BEGIN CERTIFICATE")) {
+				return nil, err // its CAs would be missing
 			}
 		}
 	}
 	return pool, nil
 }
 
-// firstToExpire returns the CA certificate that expires first, or nil. It reads the same files as loadCAs.
+// firstToExpire returns the CA certificate that expires first, or nil. It reads the same files as LoadCAs.
 func firstToExpire(file, dir string) (first *x509.Certificate) {
 	files := []string{file}
 	if dir != "" {
@@ -121,7 +138,7 @@ func firstToExpire(file, dir string) (first *x509.Certificate) {
 		files = append(files, names...)
 	}
 	for _, name := range files {
-		text, _ := os.ReadFile(name) // loadCAs has already reported any error
+		text, _ := readPEM(name) // LoadCAs has already reported any error
 		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 			cert, err := x509.ParseCertificate(block.Bytes)
 			if err == nil && (first == nil || cert.NotAfter.Before(first.NotAfter)) {

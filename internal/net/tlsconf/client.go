@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io/fs"
 	"net"
 	"slices"
 )
@@ -28,14 +29,22 @@ type OptionError string
 
 func (e OptionError) Error() string { return string(e) }
 
+// fileError returns Redis's text for a file that cannot be used, and adds a cause that is not easy to see.
+func fileError(text string, cause error) OptionError {
+	if path, ok := errors.AsType[*fs.PathError](cause); ok && !errors.Is(cause, fs.ErrNotExist) {
+		text += ": " + path.Error()
+	}
+	return OptionError(text)
+}
+
 // Config reads the files and returns the TLS configuration for Secure. Any error is an OptionError.
 func (c *Client) Config() (*tls.Config, error) {
 	config := &tls.Config{ServerName: c.SNI, InsecureSkipVerify: true, DynamicRecordSizingDisabled: true}
 	verify := func(tls.ConnectionState) error { return nil }
 	if !c.Insecure {
-		authorities, err := loadCAs(c.CACert, c.CACertDir)
+		authorities, err := LoadCAs(c.CACert, c.CACertDir)
 		if err != nil {
-			return nil, OptionError("Invalid CA Certificate File/Directory")
+			return nil, fileError("Invalid CA Certificate File/Directory", err)
 		}
 		if authorities != nil {
 			verify = verifyServer(authorities)
@@ -49,13 +58,13 @@ func (c *Client) Config() (*tls.Config, error) {
 		if key == "" {
 			key = c.Cert
 		}
-		pair, err := loadKeyPair(c.Cert, key, "")
+		pair, err := LoadKeyPair(c.Cert, key, "")
 		var badCert *CertificateError
 		switch {
 		case errors.As(err, &badCert):
-			return nil, OptionError("Invalid client certificate")
+			return nil, fileError("Invalid client certificate", err)
 		case err != nil:
-			return nil, OptionError("Invalid private key")
+			return nil, fileError("Invalid private key", err)
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"encoding/pem"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"time"
@@ -68,21 +67,21 @@ func New(o *Options) (*Endpoint, error) {
 	if err := e.restrict(base, o); err != nil {
 		return nil, err
 	}
-	pair, err := loadKeyPair(o.CertFile, o.KeyFile, o.KeyFilePass)
+	pair, err := LoadKeyPair(o.CertFile, o.KeyFile, o.KeyFilePass)
 	if err != nil {
 		return nil, err
 	}
 	base.Certificates = []tls.Certificate{pair}
 	if o.AltCertFile != "" && o.AltKeyFile != "" {
-		pair, err := loadKeyPair(o.AltCertFile, o.AltKeyFile, o.AltKeyFilePass)
+		pair, err := LoadKeyPair(o.AltCertFile, o.AltKeyFile, o.AltKeyFilePass)
 		if err != nil {
 			return nil, err
 		}
 		base.Certificates = append(base.Certificates, pair)
 	}
-	authorities, err := loadCAs(o.CACertFile, o.CACertDir)
+	authorities, err := LoadCAs(o.CACertFile, o.CACertDir)
 	if err != nil {
-		return nil, configError("Failed to configure CA certificate(s) file/directory: " + withoutPath(err))
+		return nil, configError("Failed to configure CA certificate(s) file/directory: " + err.Error())
 	}
 	if authorities == nil {
 		authorities = x509.NewCertPool() // trust no CA; nil would select the system roots
@@ -134,7 +133,7 @@ func connecting(base *tls.Config, authorities *x509.CertPool, o *Options) (*tls.
 	}
 	requirePeerName(c, o.ExpectedPeerName)
 	if o.ClientCertFile != "" && o.ClientKeyFile != "" {
-		pair, err := loadKeyPair(o.ClientCertFile, o.ClientKeyFile, o.ClientKeyFilePass)
+		pair, err := LoadKeyPair(o.ClientCertFile, o.ClientKeyFile, o.ClientKeyFilePass)
 		if err != nil {
 			return nil, err
 		}
@@ -220,7 +219,7 @@ func checkDHParams(file string) error {
 	if file == "" {
 		return nil
 	}
-	text, err := os.ReadFile(file)
+	text, err := readPEM(file)
 	if err != nil {
 		return configError("Failed to load " + file + ": " + withoutPath(err))
 	}

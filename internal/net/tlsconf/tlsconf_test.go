@@ -51,12 +51,12 @@ func TestEncryptedKeys(t *testing.T) {
 		if out, err := exec.Command(openssl, args...).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v %s", how, err, out)
 		}
-		if _, err := loadKeyPair(p.Cert, file, "open sesame"); err != nil {
+		if _, err := LoadKeyPair(p.Cert, file, "open sesame"); err != nil {
 			t.Errorf("%s: %v", how, err)
 		}
 		for _, wrong := range []string{"", "sesame"} {
 			var bad *KeyError
-			if _, err := loadKeyPair(p.Cert, file, wrong); !errors.As(err, &bad) {
+			if _, err := LoadKeyPair(p.Cert, file, wrong); !errors.As(err, &bad) {
 				t.Errorf("%s with passphrase %q: %v", how, wrong, err)
 			}
 		}

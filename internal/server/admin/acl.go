@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"vermilion/internal/acl"
-	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
@@ -43,11 +42,11 @@ func (a *Admin) aclHandlers() map[string]engine.Handler {
 // subscribed to channels that they may no longer use. caller is the session running the command, or nil at startup.
 func (a *Admin) LoadACLFile(caller *engine.Session) error {
 	path := a.cfg.Aclfile
-	text, err := fsys.ReadFile(a.cfg.FS(), a.cfg.Resolve(path))
+	text, err := a.cfg.ReadText(path)
 	if err != nil {
 		return acl.RuleError(fmt.Sprintf("Error loading ACLs, opening file '%s': %s", path, logfile.Strerror(err)))
 	}
-	deleted, err := a.engine.Users.Replace(path, string(text))
+	deleted, err := a.engine.Users.Replace(path, text)
 	if err != nil {
 		return err
 	}

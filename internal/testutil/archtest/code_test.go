@@ -40,6 +40,7 @@ var forTests = []string{
 	"internal/testutil/campaign", "internal/testutil/certtest", "internal/testutil/faulty", "internal/testutil/oracletest",
 	"internal/testutil/s3test", "internal/testutil/sim", "internal/server/servertest",
 	"internal/protocol/replication/replicationtest",
+	"internal/testutil/texttest",
 }
 
 // deadExports returns the exported functions and methods below internal that no other package mentions. It compares

@@ -28,6 +28,8 @@ type CLI struct {
 	out    *bufio.Writer // buffers standard output
 	stderr io.Writer
 	bar    progress.Bar // progress of long operations, on standard error
+	// inIsText is set once textInput has been called.
+	inIsText bool
 	// humanReadable is set if standard output is a terminal or $FAKETTY is set. It selects the default output format.
 	humanReadable bool
 	atTerminal    bool // standard input and output are terminals

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"bufio"
+	"errors"
 	"fmt"
 	"io"
 	"os"
@@ -9,6 +10,7 @@ import (
 
 	"golang.org/x/term"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/base/words"
 )
 
@@ -30,7 +32,10 @@ type Editor interface {
 func (c *CLI) newEditor() Editor {
 	piped := os.Getenv("FAKETTY_WITH_PROMPT") != ""
 	if !piped && !term.IsTerminal(int(c.stdin.Fd())) {
-		return &plainEditor{in: c.in}
+		if c.ldb.active { // the debugger's first command may be too short to tell whether a byte order mark begins
+			return &plainEditor{in: c.in}
+		}
+		return &plainEditor{in: c.textInput()}
 	}
 	c.loadPreferences()
 	if piped {
@@ -45,17 +50,25 @@ func (c *CLI) newEditor() Editor {
 	return newLineEditor(c)
 }
 
+// textInput returns standard input, which is read as a text file from now on.
+func (c *CLI) textInput() *bufio.Reader {
+	if !c.inIsText {
+		c.in, c.inIsText = bufio.NewReader(textfile.NewReader(c.in)), true
+	}
+	return c.in
+}
+
 // loadPreferences applies the commands in the user's preferences file.
 func (c *CLI) loadPreferences() {
 	name := dotfile("REDISCLI_RCFILE", ".redisclirc")
 	if name == "" {
 		return
 	}
-	text, err := os.ReadFile(name)
-	if err != nil {
-		return // the file is optional
+	text, err := textfile.Read(name)
+	if _, isMangled := errors.AsType[*textfile.LineError](err); isMangled { // otherwise the file is optional
+		fmt.Fprintln(c.stderr, err)
 	}
-	for line := range strings.Lines(string(text)) {
+	for line := range strings.Lines(text) {
 		words, ok := words.Strings(line)
 		if !ok || len(words) == 0 {
 			continue
@@ -73,6 +86,7 @@ type plainEditor struct {
 	in      *bufio.Reader
 	prompts *bufio.Writer // nil if prompts are not printed
 	typed   chan struct{} // the channel that watchInput returned; nil if no such wait is in progress
+	lines   int           // the number of lines that have been read
 }
 
 func (p *plainEditor) watchInput() (typed <-chan struct{}, restore func()) {
@@ -99,7 +113,8 @@ func (p *plainEditor) readLine(prompt string) (string, error) {
 	if line == "" {
 		return "", err
 	}
-	return strings.TrimSuffix(line, "\n"), nil
+	p.lines++
+	return strings.TrimSuffix(line, "\n"), textfile.CheckLine(line, p.lines)
 }
 
 func (p *plainEditor) addHistory(string) {}
@@ -110,11 +125,14 @@ func (p *plainEditor) Close()            {}
 func (c *CLI) askPassword(prompt string) (pass string, ok bool, err error) {
 	fd := int(c.stdin.Fd())
 	if !term.IsTerminal(fd) {
-		line, err := c.in.ReadString('\n')
-		if err != nil && err != io.EOF {
+		line, err := c.textInput().ReadString('\n')
+		if err == nil || err == io.EOF {
+			err = textfile.CheckLine(line, 1)
+		}
+		if err != nil {
 			return "", false, fail("Reading from standard input: %s\n", errText(err))
 		}
-		return strings.TrimSuffix(line, "\n"), line != "", nil
+		return strings.TrimRight(line, "\r\n"), line != "", nil
 	}
 	fmt.Fprint(c.out, prompt)
 	c.out.Flush()

@@ -6,16 +6,18 @@ import (
 	"os"
 	"strconv"
 	"strings"
+
+	"vermilion/internal/base/textfile"
 )
 
 // evalMode implements --eval. args holds the script's keys, then a comma, then the script's arguments.
 func (c *CLI) evalMode(args []string) error {
 	for {
-		script, err := os.ReadFile(c.opt.Eval)
+		script, err := textfile.Read(c.opt.Eval)
 		if err != nil {
 			return fail("Can't open file '%s': %s\n", c.opt.Eval, errText(err))
 		}
-		call := evalCall(string(script), args)
+		call := evalCall(script, args)
 		if !c.opt.LDB {
 			return asExit(c.execute(call, c.opt.Repeat))
 		}

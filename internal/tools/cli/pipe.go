@@ -1,13 +1,17 @@
 package cli
 
 import (
+	"bufio"
+	"cmp"
 	"crypto/rand"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/progress"
 )
@@ -46,17 +50,54 @@ type pipe struct {
 	sendDone  chan error      // receives nil when all input is sent, or the error
 	replies   chan resp.Value // replies in order of arrival
 	readErr   chan error      // receives the error that ended reading
+	inputErr  error           // why the input was not sent to its end; valid after sendDone has delivered
 }
 
 // sendInput sends standard input, followed by the final ECHO.
 func (p *pipe) sendInput() {
-	_, err := io.Copy(io.MultiWriter(p.cli.conn.Conn, counter{&p.bytesSent}), p.cli.in)
+	err := copyCommands(io.MultiWriter(p.cli.conn.Conn, counter{&p.bytesSent}), p.cli.textInput())
+	_, isMangled := errors.AsType[*textfile.LineError](err)
+	if _, isUnreadable := errors.AsType[*os.PathError](err); isMangled || isUnreadable { // await the earlier replies
+		p.inputErr, err = err, nil
+	}
 	// send this before writing ECHO, so that countReplies sees the end of input before the reply to ECHO
 	p.sendDone <- err
 	if err == nil {
 		// The CRLF before ECHO terminates the last input command if it lacks a line ending; otherwise the server
 		// ignores the CRLF. A write error need not be checked, because readReplies then also fails and reports it.
 		_, _ = p.cli.conn.Write(resp.AppendCommand([]byte("\r\n"), "ECHO", p.magic))
+	}
+}
+
+// copyCommands copies inline commands, up to a line that is not text. From the first command in RESP on, it copies all
+// bytes, because their arguments may be binary.
+func copyCommands(server io.Writer, in *bufio.Reader) error {
+	out := bufio.NewWriter(server)
+	for number := 1; ; number++ {
+		if in.Buffered() == 0 { // the next read may wait
+			if err := out.Flush(); err != nil {
+				return err
+			}
+		}
+		if first, _ := in.Peek(1); string(first) == "*" { // an error recurs below
+			if err := out.Flush(); err != nil {
+				return err
+			}
+			_, err := io.Copy(server, in)
+			return err
+		}
+		line, readErr := in.ReadString('\n')
+		err := readErr
+		if err == nil || err == io.EOF {
+			err = textfile.CheckLine(line, number)
+		}
+		if err != nil {
+			return cmp.Or(out.Flush(), err)
+		}
+		out.WriteString(line) // Flush returns the error
+		if readErr == io.EOF {
+			return out.Flush()
+		}
 	}
 }
 
@@ -100,7 +141,12 @@ func (p *pipe) countReplies() error {
 				return fail("Error writing to the server: %s\n", text)
 			}
 			c.bar.End()
-			fmt.Fprint(c.out, "All data transferred. Waiting for the last reply...\n")
+			if p.inputErr != nil {
+				fmt.Fprintf(c.stderr, "Reading from standard input: %s. Only earlier lines were sent.\n", p.inputErr)
+				errorCount++
+			} else {
+				fmt.Fprint(c.out, "All data transferred. Waiting for the last reply...\n")
+			}
 			c.out.Flush()
 			allSent = true
 		case v := <-p.replies:

@@ -139,7 +139,7 @@ func serve(ctx context.Context, o *options, stdout io.Writer, log *slog.Logger) 
 	}
 	scheme := "http"
 	if o.cert != "" {
-		pair, err := tls.LoadX509KeyPair(o.cert, o.key)
+		pair, err := tlsconf.LoadKeyPair(o.cert, o.key, "")
 		if err != nil {
 			return fmt.Errorf("loading the HTTPS certificate: %w", err)
 		}

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/base/words"
 	"vermilion/internal/net/resp"
 )
@@ -55,14 +56,18 @@ func (a *api) importFile(w http.ResponseWriter, r *http.Request, v *session) {
 		return
 	}
 	i := &importer{v: v, ctx: r.Context(), db: db, replace: query.Get("replace") != "", Errors: []string{}}
-	lines := bufio.NewScanner(r.Body)
+	lines := bufio.NewScanner(textfile.NewReader(r.Body))
 	lines.Buffer(nil, maxImportLine)
 	connection := http.NewResponseController(w)
 	for number := 1; lines.Scan() && len(i.Errors) < maxImportErrors; number++ {
 		// the deadlines are renewed for each line, so that a large file does not time out
 		connection.SetReadDeadline(time.Now().Add(transferTimeout))
 		connection.SetWriteDeadline(time.Now().Add(2 * transferTimeout))
-		if err := i.line(lines.Text()); err != nil {
+		if err := textfile.CheckLine(lines.Text(), number); err != nil {
+			i.Errors = append(i.Errors, err.Error())
+			break
+		}
+		if err := i.line(strings.TrimLeft(lines.Text(), " \t")); err != nil {
 			i.Errors = append(i.Errors, fmt.Sprintf("line %d: %v", number, err))
 		}
 	}

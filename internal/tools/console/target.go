@@ -1,16 +1,15 @@
 package console
 
 import (
-	"bufio"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"os"
 	"regexp"
 	"slices"
 	"strings"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/tools/remote"
 )
 
@@ -98,18 +97,20 @@ func parseTargets(texts []string) (all []*target, err error) {
 
 // readTargets reads a file with one server URI per line. Lines that begin with # are comments.
 func readTargets(name string) (texts []string, err error) {
-	f, err := os.Open(name)
+	text, err := textfile.Read(name)
 	if err != nil {
 		return nil, err
 	}
-	defer f.Close() //nolint:errcheck // the file is only read
-	lines := bufio.NewScanner(f)
-	for lines.Scan() {
-		if line := strings.TrimSpace(lines.Text()); line != "" && line[0] != '#' {
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		if line != "" && line[0] != '#' {
 			texts = append(texts, line)
 		}
 	}
-	return texts, lines.Err()
+	if len(texts) == 0 { // the console would show the default server instead
+		return nil, fmt.Errorf("%s lists no server", name)
+	}
+	return texts, nil
 }
 
 // servers responds with the list of servers, omitting their addresses. The request needs no session, because users

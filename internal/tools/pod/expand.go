@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/base/words"
 	"vermilion/internal/tools/cmdline"
 )
@@ -28,11 +29,11 @@ func expand(p *pod, args []string) error {
 // readExpanded reads a configuration file, and replaces each variable with a quoted word. The passwords thus reach the
 // server whatever characters they have, without being in a ConfigMap or on a command line.
 func (p *pod) readExpanded(path string) ([]byte, error) {
-	text, err := os.ReadFile(path)
+	original, err := textfile.Read(path)
 	if err != nil {
 		return nil, err
 	}
-	text = variable.ReplaceAllFunc(text, func(match []byte) []byte {
+	text := variable.ReplaceAllFunc([]byte(original), func(match []byte) []byte {
 		parts := variable.FindSubmatch(match)
 		value := p.valueOf(string(parts[2]))
 		if value == "" { // an empty requirepass would turn authentication off

@@ -40,22 +40,23 @@ func (st *State) ReadFiles(previous *Files) (*Files, error) {
 	if group := st.engine.Cfg.RaftGroup; cfg.RaftGroup != group {
 		return nil, fmt.Errorf("they lack the line 'raft-group %s'", group)
 	}
-	var aclText []byte
+	var aclText string
 	if cfg.Aclfile != "" {
 		path := st.engine.Cfg.Resolve(cfg.Aclfile)
 		if !fsys.IsRegular(cfg.FS(), path) {
 			return nil, fmt.Errorf("%s is missing, or is not a regular file", cfg.Aclfile)
 		}
-		if aclText, err = fsys.ReadFile(cfg.FS(), path); err != nil {
-			return nil, err
+		if aclText, err = cfg.ReadText(path); err != nil {
+			return nil, fmt.Errorf("%s: %w", cfg.Aclfile, err)
 		}
 	}
 	f := &Files{settings: settingsOf(cfg), labels: cfg.RaftLabels}
-	f.sum = sha256.Sum256(fmt.Appendln(aclText, cfg.Aclfile, cfg.Requirepass, cfg.Directives, f.settings, f.labels))
+	f.sum = sha256.Sum256(fmt.Appendln([]byte(aclText), cfg.Aclfile, cfg.Requirepass, cfg.Directives, f.settings,
+		f.labels))
 	if previous != nil && previous.sum == f.sum {
 		return previous, nil
 	}
-	users, err := st.parseUsers(cfg, string(aclText))
+	users, err := st.parseUsers(cfg, aclText)
 	if err != nil {
 		return nil, err
 	}

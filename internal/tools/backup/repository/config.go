@@ -11,7 +11,6 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -21,6 +20,8 @@ import (
 	"vermilion/internal/cmdtable"
 
 	"filippo.io/age"
+
+	"vermilion/internal/base/textfile"
 )
 
 // A Config says whose data a repository holds, and has the rules whose omission would lose or expose data. It is stored
@@ -102,13 +103,13 @@ func ReadRecipients(argument string) (keys []string, err error) {
 	if strings.HasPrefix(argument, "AGE-SECRET-KEY-") {
 		return nil, fmt.Errorf("a recipient is a private key; use its public key, which starts with %q", "age1")
 	}
-	text := []byte(argument)
+	text := argument
 	if !strings.HasPrefix(argument, "age1") {
-		if text, err = os.ReadFile(argument); err != nil {
+		if text, err = textfile.ReadTrimmed(argument); err != nil {
 			return nil, fmt.Errorf("the recipient is neither an age public key nor a file: %w", err)
 		}
 	}
-	recipients, err := parseRecipients(string(text))
+	recipients, err := parseRecipients(text)
 	if err != nil {
 		return nil, fmt.Errorf("recipient %s: %w", argument, err)
 	}

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"os"
+	"strings"
 	"sync"
 	"sync/atomic"
 
 	"filippo.io/age"
 	"github.com/klauspost/compress/zstd"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/tools/backup/store"
 )
 
@@ -62,12 +63,11 @@ type Repository struct {
 func Open(s store.Store, identityFiles ...string) (*Repository, error) {
 	r := &Repository{store: s, segments: map[Object][]Segment{}}
 	for _, name := range identityFiles {
-		f, err := os.Open(name)
+		text, err := textfile.ReadTrimmed(name)
 		if err != nil {
 			return nil, fmt.Errorf("read private keys: %w", err)
 		}
-		identities, err := age.ParseIdentities(f)
-		_ = f.Close() // the file is only read
+		identities, err := age.ParseIdentities(strings.NewReader(text))
 		if err != nil {
 			return nil, fmt.Errorf("read private keys from %s: %w", name, err)
 		}

@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"crypto/x509"
 	"fmt"
 	"net"
 	"net/http"
@@ -10,6 +9,8 @@ import (
 	"time"
 
 	"github.com/minio/minio-go/v7"
+
+	"vermilion/internal/net/tlsconf"
 )
 
 // stallTimeout is how long a connection may make no progress before its request fails.
@@ -29,13 +30,8 @@ func newTransport(secure bool) (*http.Transport, error) {
 		return watchedConn{conn}, nil
 	}
 	if bundle := os.Getenv("AWS_CA_BUNDLE"); bundle != "" && secure {
-		pem, err := os.ReadFile(bundle)
-		if err != nil {
+		if transport.TLSClientConfig.RootCAs, err = tlsconf.LoadCAs(bundle, ""); err != nil {
 			return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
-		}
-		transport.TLSClientConfig.RootCAs = x509.NewCertPool()
-		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("AWS_CA_BUNDLE: %s contains no certificate", bundle)
 		}
 	}
 	return transport, nil
