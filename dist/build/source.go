@@ -121,7 +121,7 @@ func output(dir, name string, args ...string) (string, error) {
 // A target is a variant of the programs.
 type target struct {
 	platform
-	image bool // protected mode is off by default
+	image bool // protected mode is off by default, and the server reads REDIS_PASSWORD
 }
 
 // compile returns the directory of the programs for a platform's tarball and packages.
@@ -147,6 +147,7 @@ func (b *builder) compileTarget(t target) (string, error) {
 		" " + setVar + "committed=" + b.built.Time
 	if t.image {
 		flags += " -X " + module + "/internal/config.protectedModeDefault=no"
+		flags += " -X " + module + "/internal/config.passwordVariables=yes"
 	}
 	args := []string{"build", "-trimpath", "-buildvcs=false", flags, "-o", dir}
 	for _, name := range names {

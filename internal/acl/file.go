@@ -18,8 +18,8 @@ type Declaration struct {
 }
 
 // Declare parses and validates a user or role line. previous holds the preceding declarations and is used to detect
-// duplicates. Unknown commands and roles are accepted here and rejected later by Load. On error, badIndex is the index
-// of the invalid word.
+// duplicates. Unknown commands and roles, and a missing requirepass, are accepted here and rejected later by Load. On
+// error, badIndex is the index of the invalid word.
 func Declare(previous []Declaration, words []string) (d Declaration, badIndex int, err error) {
 	d = Declaration{Kind: words[0], Name: words[1]}
 	if slices.ContainsFunc(previous, func(e Declaration) bool { return e.Kind == d.Kind && e.Name == d.Name }) {
@@ -37,7 +37,9 @@ func Declare(previous []Declaration, words []string) (d Declaration, badIndex in
 	scratch := NewUsers(cmdtable.ServerTable(), false)
 	apply, _ := scratch.begin(d.Kind, d.Name)
 	for i, rule := range rules {
-		if err := apply(rule); err != nil && !errors.Is(err, ErrUnknown) && !errors.Is(err, ErrNoRole) {
+		err := apply(rule)
+		leftToLoad := errors.Is(err, ErrUnknown) || errors.Is(err, ErrNoRole) || errors.Is(err, errNoRequirepass)
+		if err != nil && !leftToLoad {
 			return d, min(i+2, len(words)-1), err
 		}
 	}
@@ -96,7 +98,7 @@ var kinds = [...]string{"role", "user"}
 // Normalize converts the words of a user or role line to the canonical form that Users.Lines returns. It returns "" for
 // an invalid line.
 func (us *Users) Normalize(words []string) string {
-	scratch := &Users{map[string]*User{}, us.roles, us.table, us.allChannels}
+	scratch := &Users{map[string]*User{}, us.roles, us.table, us.allChannels, us.requirepass}
 	d, _, err := Declare(nil, words)
 	if err == nil {
 		if d.Kind == "role" {
@@ -127,9 +129,10 @@ func (us *Users) Text() string { return strings.Join(us.Lines(false), "\n") + "\
 
 // Replace replaces all users and roles with those in the ACL file text, and returns the deleted users. path is used
 // only in error messages. A user that still exists is updated in place, so pointers to it stay valid. If any line is
-// invalid, nothing changes and the error describes all invalid lines.
+// invalid, nothing changes and the error describes all invalid lines. If the text lacks the default user, that user
+// has all permissions and the password of requirepass.
 func (us *Users) Replace(path, text string) (deleted []*User, err error) {
-	next := &Users{map[string]*User{}, map[string]*Role{}, us.table, us.allChannels}
+	next := &Users{map[string]*User{}, map[string]*Role{}, us.table, us.allChannels, us.requirepass}
 	var errs strings.Builder
 	for _, kind := range kinds {
 		for i, line := range strings.Split(text, "\n") {
@@ -150,7 +153,7 @@ func (us *Users) Replace(path, text string) (deleted []*User, err error) {
 			"WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
 	}
 	if next.byName[DefaultName] == nil {
-		next.byName[DefaultName] = next.newDefault()
+		next.byName[DefaultName] = next.newDefaultWithPassword()
 	}
 	old := us.byName
 	us.byName, us.roles = map[string]*User{}, next.roles

@@ -104,6 +104,8 @@ func (us *Users) apply(u *User, rule string) error {
 		u.skipSanitize = word == "skip-sanitize-payload"
 	case "nopass", "resetpass":
 		u.nopass, u.passwords = word == "nopass", nil
+	case passwordRule:
+		return us.addRequirepass(u)
 	case "resetroles":
 		u.roles = nil
 	case "reset":

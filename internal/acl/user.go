@@ -100,11 +100,12 @@ type Users struct {
 	roles       map[string]*Role
 	table       *cmdtable.Table // the commands that rules refer to; unaffected by rename-command
 	allChannels bool            // new users may use all channels (acl-pubsub-default)
+	requirepass string          // the hash of the password that SetPassword was last given; "" for none
 }
 
 // NewUsers returns the users of a new server. The only user is "default", which has all permissions and no password.
 func NewUsers(table *cmdtable.Table, allChannels bool) *Users {
-	us := &Users{map[string]*User{}, map[string]*Role{}, table, allChannels}
+	us := &Users{map[string]*User{}, map[string]*Role{}, table, allChannels, ""}
 	us.byName[DefaultName] = us.newDefault()
 	return us
 }
@@ -143,7 +144,9 @@ func (us *Users) Delete(name string) *User {
 func (us *Users) SetPassword(password string) {
 	u := us.Default()
 	u.passwords, u.nopass = nil, password == ""
+	us.requirepass = ""
 	if password != "" {
-		u.passwords = []string{hashPassword([]byte(password))}
+		us.requirepass = hashPassword([]byte(password))
+		u.passwords = []string{us.requirepass}
 	}
 }

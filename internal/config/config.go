@@ -47,33 +47,36 @@ type Config struct {
 
 	// TLS.
 
-	TlsPort                int            // TLS port; 0 for none
-	TlsCertFile            string         // server certificate, PEM
-	TlsKeyFile             string         // private key of TlsCertFile, PEM
-	TlsKeyFilePass         string         // passphrase of TlsKeyFile
-	TlsAltCertFile         string         // second server certificate with another key type, PEM; empty for none
-	TlsAltKeyFile          string         // private key of TlsAltCertFile
-	TlsAltKeyFilePass      string         // passphrase of TlsAltKeyFile
-	TlsClientCertFile      string         // certificate for outgoing connections; empty for TlsCertFile
-	TlsClientKeyFile       string         // private key of TlsClientCertFile
-	TlsClientKeyFilePass   string         // passphrase of TlsClientKeyFile
-	TlsDhParamsFile        string         // Diffie-Hellman parameters; no effect, since Go's TLS lacks DHE
-	TlsCaCertFile          string         // file of trusted CA certificates
-	TlsCaCertDir           string         // directory of trusted CA certificates
-	TlsAuthClients         TLSAuthClients // whether clients must present a certificate
-	TlsAuthClientsUser     TLSClientUser  // which field of a client's certificate names its user
-	TlsAutoReloadInterval  int            // seconds between checks for changed certificate files; 0 for never
-	TlsReplication         bool           // use TLS for replication
-	TlsCluster             bool           // use TLS on the cluster bus
-	TlsProtocols           string         // enabled versions, space-separated; empty for the defaults
-	TlsCiphers             string         // ciphers up to TLS 1.2, OpenSSL's notation
-	TlsCiphersuites        string         // ciphers of TLS 1.3
-	TlsGroups              string         // key exchange groups, colon-separated; empty for the defaults
-	TlsExpectedPeerName    string         // space-separated; the certificate of another server must have one of them
-	TlsPreferServerCiphers bool           // prefer the server's cipher order
-	TlsSessionCaching      bool           // allow resumed sessions
-	TlsSessionCacheSize    int            // number of cached sessions; 0 for no limit
-	TlsSessionCacheTimeout int            // seconds a session is kept
+	TlsPort                  int            // TLS port; 0 for none
+	TlsCertFile              string         // server certificate, PEM
+	TlsKeyFile               string         // private key of TlsCertFile, PEM
+	TlsKeyFilePass           string         // passphrase of TlsKeyFile
+	TlsKeyFilePassFile       string         // file with TlsKeyFilePass; empty for none
+	TlsAltCertFile           string         // second server certificate with another key type, PEM; empty for none
+	TlsAltKeyFile            string         // private key of TlsAltCertFile
+	TlsAltKeyFilePass        string         // passphrase of TlsAltKeyFile
+	TlsAltKeyFilePassFile    string         // file with TlsAltKeyFilePass; empty for none
+	TlsClientCertFile        string         // certificate for outgoing connections; empty for TlsCertFile
+	TlsClientKeyFile         string         // private key of TlsClientCertFile
+	TlsClientKeyFilePass     string         // passphrase of TlsClientKeyFile
+	TlsClientKeyFilePassFile string         // file with TlsClientKeyFilePass; empty for none
+	TlsDhParamsFile          string         // Diffie-Hellman parameters; no effect, since Go's TLS lacks DHE
+	TlsCaCertFile            string         // file of trusted CA certificates
+	TlsCaCertDir             string         // directory of trusted CA certificates
+	TlsAuthClients           TLSAuthClients // whether clients must present a certificate
+	TlsAuthClientsUser       TLSClientUser  // which field of a client's certificate names its user
+	TlsAutoReloadInterval    int            // seconds between checks for changed certificate files; 0 for never
+	TlsReplication           bool           // use TLS for replication
+	TlsCluster               bool           // use TLS on the cluster bus
+	TlsProtocols             string         // enabled versions, space-separated; empty for the defaults
+	TlsCiphers               string         // ciphers up to TLS 1.2, OpenSSL's notation
+	TlsCiphersuites          string         // ciphers of TLS 1.3
+	TlsGroups                string         // key exchange groups, colon-separated; empty for the defaults
+	TlsExpectedPeerName      string         // space-separated; the certificate of another server must have one of them
+	TlsPreferServerCiphers   bool           // prefer the server's cipher order
+	TlsSessionCaching        bool           // allow resumed sessions
+	TlsSessionCacheSize      int            // number of cached sessions; 0 for no limit
+	TlsSessionCacheTimeout   int            // seconds a session is kept
 
 	// Process.
 
@@ -147,6 +150,7 @@ type Config struct {
 	// Security.
 
 	Requirepass            string           // password of the default user; empty for none
+	RequirepassFile        string           // file with Requirepass; empty for none
 	Aclfile                string           // ACL file; empty if users are in the configuration file
 	AclPubsubDefault       AclPubsubDefault // channels that a new user may use
 	AcllogMaxLen           int              // maximum entries in ACL LOG
@@ -340,6 +344,7 @@ type Config struct {
 	Replicaof              Master // the master; Host is empty on a master
 	Masteruser             string // user to authenticate with at the master; empty for the default one
 	Masterauth             string // password for the master; empty for none
+	MasterauthFile         string // file with Masterauth; empty for none
 	ReplicaServeStaleData  bool   // answer while the link to the master is down
 	ReplicaReadOnly        bool   // refuse writes on a replica
 	ReplicaIgnoreMaxmemory bool   // a replica leaves eviction to its master
@@ -427,6 +432,7 @@ type Config struct {
 	RaftNodes           []string // addresses of the nodes that found the group, as RaftAddress.String returns them
 	RaftLabels          Labels   // those of the files at startup, and then those of the group
 	RaftJoinToken       string   // secret that new nodes prove instead of a password; empty for none
+	RaftJoinTokenFile   string   // file with RaftJoinToken; empty for none
 	RaftPort            int      // port of the bus; 0 for the default, see RaftBusPort
 	RaftProxyPort       int      // port that relays clients to the leader; 0 for none
 	RaftSentinelPort    int      // port that behaves like a Sentinel; 0 for none
@@ -439,9 +445,12 @@ type Config struct {
 	RaftLeaseReads      bool     // the leader serves reads under a lease instead of asking a majority each time
 	RaftStaleReads      bool     // followers serve reads without READONLY, and SENTINEL REPLICAS lists them
 
-	startDir  string            // the working directory before the configuration was loaded
-	parsing   bool              // lines are being read; their order must not matter to limits that depend on each other
-	overrides []source          // standard input and the command line
+	startDir  string   // the working directory before the configuration was loaded
+	parsing   bool     // lines are being read; their order must not matter to limits that depend on each other
+	overrides []source // standard input and the command line
+	password  givenPassword
+	external  []Pair            // the secrets that have come from their own files or from the environment
+	userAt    place             // of the line that declares the default user
 	includes  map[string]string // maps the path of each include line to its absolute path
 
 	params []*Param          // all parameter declarations, in the order of table_*.go; each points to a field above

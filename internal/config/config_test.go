@@ -310,6 +310,8 @@ func TestRewriteAll(t *testing.T) {
 			case "dir", "logfile": // these depend on the file system
 			case "cluster-enabled", "replicaof", "raft-group", "raft-cluster", "raft-nodes": // exclude each other
 			case "raft-copy": // needs raft-group
+			case "requirepass-file", "masterauth-file", "raft-join-token-file",
+				"tls-key-file-pass-file", "tls-alt-key-file-pass-file", "tls-client-key-file-pass-file": // must exist
 			case "aclfile": // would drop the users
 			default:
 				p.set(p.words(v)) // many are refused; the last good one stays

@@ -34,6 +34,7 @@
 //   - io-threads is the maximum number of event loops. Its default is chosen at startup; see AutoIoThreads.
 //   - The report of an error tells an option from a line of a file, and suggests a name for a mistyped one.
 //   - An include cycle is an error, whereas Redis crashes.
+//   - Secrets can be in files of their own, and an empty requirepass cannot cancel an earlier one; see secret.go.
 //   - Files are read with package textfile, and each on its own. Redis drops or joins some lines silently.
 //   - CONFIG REWRITE appends lines in table order, whereas Redis's order is unspecified.
 //   - Parameters for features that do not exist here (jemalloc, rehashing) are accepted and have no effect.

@@ -180,6 +180,9 @@ var effectHere = []string{
 	"enable-protected-configs",        // used by Set
 	"proc-title-template",             // Title expands it
 	"raft-port",                       // used by RaftBusPort
+	// read by Load
+	"requirepass-file", "masterauth-file", "raft-join-token-file",
+	"tls-key-file-pass-file", "tls-alt-key-file-pass-file", "tls-client-key-file-pass-file",
 }
 
 // readWithoutEffect lists the parameters that other packages read only to report them.

@@ -21,12 +21,16 @@ import (
 
 // Rewritten returns the new contents of the configuration file, given its old contents.
 func (c *Config) Rewritten(old string, o RewriteOptions) string {
+	c = c.withoutExternalSecrets()
+	if o.NoPassword { // the server would refuse to start with both
+		c.Requirepass, c.RequirepassFile = "", ""
+	}
 	write := func(w *Rewriter) { c.rewrite(w, o) }
 	text := RewriteText(old, write)
 	if !slices.ContainsFunc(strings.Split(old, "\n"), func(line string) bool { return includePath(line) != "" }) {
 		return text
 	}
-	reloaded, err := c.readBack(source{c.ConfigFile, text})
+	reloaded, err := c.readBack(text)
 	if err == nil {
 		atEnd := c.differingParams(reloaded)
 		kept, ok := o.withoutIncluded(reloaded.Directives)
@@ -37,7 +41,7 @@ func (c *Config) Rewritten(old string, o RewriteOptions) string {
 			w.atEnd = atEnd
 			c.rewrite(w, kept)
 		})
-		if reloaded, err = c.readBack(source{c.ConfigFile, text}); ok && err == nil && len(c.differingParams(reloaded)) == 0 {
+		if reloaded, err = c.readBack(text); ok && err == nil && len(c.differingParams(reloaded)) == 0 {
 			return text
 		}
 	}
@@ -96,8 +100,15 @@ func paramLines(p *Param) string {
 	return w.text()
 }
 
-// readBack parses sources as a new process would, starting in this process's initial working directory.
-func (c *Config) readBack(sources ...source) (*Config, error) {
+// readBack parses a text of the configuration file as a new process would, but leaves the secrets in their files.
+func (c *Config) readBack(text string) (*Config, error) {
+	l := c.newProcess()
+	l.skipSecrets = true
+	return l.c, l.parse([]source{{c.ConfigFile, text}})
+}
+
+// newProcess returns a loader that starts in this process's initial working directory, and does not change the process.
+func (c *Config) newProcess() *loader {
 	reloaded, dir := defaultsFor(c.Sentinel), c.startDir
 	reloaded.Host = Host{
 		FS:    c.Host.FS,
@@ -116,7 +127,7 @@ func (c *Config) readBack(sources ...source) (*Config, error) {
 			return err
 		},
 	}
-	return reloaded, newLoader(reloaded).parse(sources)
+	return newLoader(reloaded)
 }
 
 // inlineIncludes returns text with each include line commented out and followed by the included file's contents.

@@ -82,6 +82,8 @@ func filesThatInclude(t *testing.T, rng *rand.Rand, dir string) (path string, po
 	// Skip parameters that interact with other parameters or with the file system.
 	apart := []string{
 		"dir", "logfile", "cluster-enabled", "aclfile", "bind", "raft-group", "raft-cluster", "raft-copy", "raft-nodes",
+		"requirepass-file", "masterauth-file", "raft-join-token-file",
+		"tls-key-file-pass-file", "tls-alt-key-file-pass-file", "tls-client-key-file-pass-file",
 	}
 	for _, i := range rng.Perm(len(Params()))[:12] {
 		if name := Params()[i].Name; !slices.Contains(apart, name) {
@@ -140,11 +142,11 @@ func TestRewrittenFileLoads(t *testing.T) {
 		t.Fatal(err)
 	}
 	const user = `user o'neil on ~a"b`
-	reloaded, err := c.readBack(source{"test", c.Rewritten("", RewriteOptions{ACL: []string{user}})})
+	reloaded, err := c.readBack(c.Rewritten("", RewriteOptions{ACL: []string{user}}))
 	if err != nil || strings.Join(reloaded.Directives[0].Words, " ") != user {
 		t.Errorf("got %v, %v", reloaded.Directives, err)
 	}
-	if _, err := c.readBack(source{"test", "array-sparse-kmax 2"}); err == nil {
+	if _, err := c.readBack("array-sparse-kmax 2"); err == nil {
 		t.Error("a maximum below the minimum is accepted")
 	}
 }

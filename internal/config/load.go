@@ -93,7 +93,7 @@ func Load(args []string, h Host) (*Config, error) {
 	c.ExecArgv = append([]string(nil), args...)
 	c.startDir = c.Dir()
 	if len(args) < 2 {
-		return c, nil
+		return c, newLoader(c).parse(nil) // the environment may have a password
 	}
 	cl := parseCommandLine(args)
 	if cl.file {
@@ -122,13 +122,17 @@ type loader struct {
 	saveSeen bool
 	// includeEnded is set after an included file ends. As in Redis, each later save line then replaces all save points
 	// instead of appending to them.
-	includeEnded  bool
-	depth         int
-	at            place           // of the current line
-	explicitlySet map[*Param]bool // the parameters that a line has set
+	includeEnded bool
+	depth        int
+	at           place            // of the current line
+	setAt        map[string]place // the last line for each parameter that a line has set
+
+	skipSecrets bool // the files of secrets are not read
+	// the last lines that have given requirepass or requirepass-file a value, and an empty one
+	passwordOrigin, emptyPasswordOrigin string
 }
 
-func newLoader(c *Config) *loader { return &loader{c: c, explicitlySet: map[*Param]bool{}} }
+func newLoader(c *Config) *loader { return &loader{c: c, setAt: map[string]place{}} }
 
 // maxIncludes limits the nesting depth of includes. Redis has no limit, so a file that includes itself exhausts its
 // stack or file descriptors.
@@ -148,7 +152,7 @@ func (l *loader) load(cl commandLine) (err error) {
 			if err != nil {
 				return &OpenError{"-", err}
 			}
-			l.c.overrides = append(l.c.overrides, source{"standard input", text})
+			l.c.overrides = append(l.c.overrides, source{stdinSource, text})
 		}
 	}
 	l.c.overrides = append(l.c.overrides, source{commandLineSource, "\n" + cl.options})
@@ -158,17 +162,18 @@ func (l *loader) load(cl commandLine) (err error) {
 // Reload returns the configuration that Load would return now for the same command line and standard input. It does
 // not change c or the process. Any goroutine may call it.
 func (c *Config) Reload() (*Config, error) {
-	if c.ConfigFile == "" {
-		return c.readBack(c.overrides...)
+	var sources []source
+	if c.ConfigFile != "" {
+		info, err := c.FS().Stat(c.ConfigFile)
+		if err == nil && !info.Mode().IsRegular() { // a pipe is read only once
+			return nil, fmt.Errorf("%s is not a regular file", c.ConfigFile)
+		}
+		if sources, err = c.readConfig(c.ConfigFile); err != nil {
+			return nil, err
+		}
 	}
-	if info, err := c.FS().Stat(c.ConfigFile); err == nil && !info.Mode().IsRegular() { // a pipe is read only once
-		return nil, fmt.Errorf("%s is not a regular file", c.ConfigFile)
-	}
-	sources, err := c.readConfig(c.ConfigFile)
-	if err != nil {
-		return nil, err
-	}
-	return c.readBack(append(sources, c.overrides...)...)
+	l := c.newProcess()
+	return l.c, l.parse(append(sources, c.overrides...))
 }
 
 // Resolve resolves a relative path against the working directory that Host.Getwd provides for an embedded server.
@@ -205,6 +210,11 @@ func (l *loader) parse(sources []source) error {
 	if l.depth == 0 && l.c.Compatibility == ValkeyCompatible {
 		l.applyValkeyDefaults()
 	}
+	if l.depth == 0 && !l.skipSecrets {
+		if err := l.loadSecrets(); err != nil {
+			return &FileError{Reason: err.Error()}
+		}
+	}
 	return l.check()
 }
 
@@ -225,7 +235,7 @@ func (l *loader) lineError(line string, number int, err error) *FileError {
 // applyValkeyDefaults gives Valkey's defaults to the parameters that no line has set.
 func (l *loader) applyValkeyDefaults() {
 	for _, p := range l.c.params {
-		if p.ValkeyDefault != "" && !l.explicitlySet[p] {
+		if _, isSet := l.setAt[p.Name]; p.ValkeyDefault != "" && !isSet {
 			_, _ = p.set([]string{p.ValkeyDefault}) // a default is always valid
 		}
 	}
@@ -292,8 +302,9 @@ func (l *loader) applyParam(p *Param, args []string) error {
 	if v, ok := p.val.(saveValue); ok {
 		return l.save(v, args)
 	}
-	l.explicitlySet[p] = true
+	l.setAt[p.Name] = l.at
 	_, err := p.set(args)
+	l.notePassword(p)
 	return err
 }
 
@@ -336,6 +347,9 @@ func (l *loader) applyDirective(d Directive) error {
 			}
 		}
 	case (name == "user" || name == "role") && n >= 2:
+		if name == "user" && d.Words[1] == "default" {
+			l.c.userAt = l.at
+		}
 		if declare := l.c.Host.ACL; declare != nil {
 			if bad, err := declare(d.Words); err != nil {
 				return reason(fmt.Sprintf("Error in %s declaration '%s': %v", name, d.Words[bad], err))

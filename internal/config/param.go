@@ -172,6 +172,7 @@ func (c *Config) addBuiltinHooks() {
 		return nil
 	}, "repl-backlog-size")
 	c.OnChange(c.checkCuckooDefaults, "cf-bucket-size", "cf-initial-size")
+	c.addSecretHooks()
 }
 
 // LoadCollation sets Collation from locale-collate or, if that is empty, from the environment.

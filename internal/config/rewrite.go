@@ -137,6 +137,11 @@ type RewriteOptions struct {
 	// nil, the user and role lines of included files are assumed to conflict with the current users and roles.
 	Normalize func(words []string) string
 
+	// Stored converts a line of ACL to the one that is written, or to "" for none. It may be nil.
+	Stored func(line string) string
+
+	NoPassword bool // the default user needs no password, whatever requirepass says
+
 	More func(*Rewriter) // writes further options, such as Sentinel state; may be nil
 }
 
@@ -148,7 +153,7 @@ func (c *Config) Rewrite(transform func(old string) (string, error)) error {
 	text, err := c.Text()
 	if err == nil {
 		// load included files into the page cache now, so that transform does not wait for the disk
-		_, _ = c.readBack(source{c.ConfigFile, text})
+		_, _ = c.readBack(text)
 		text, err = transform(text)
 	}
 	if err == nil {
@@ -192,8 +197,12 @@ func (c *Config) rewrite(w *Rewriter, o RewriteOptions) {
 	w.force = o.All
 	if c.Aclfile == "" {
 		for _, line := range o.ACL {
-			option, _, _ := strings.Cut(line, " ")
-			w.Line(option, quoteACLLine(line), true)
+			if o.Stored != nil {
+				line = o.Stored(line)
+			}
+			if option, _, _ := strings.Cut(line, " "); line != "" {
+				w.Line(option, quoteACLLine(line), true)
+			}
 		}
 	}
 	w.Processed("role")

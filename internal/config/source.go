@@ -12,7 +12,11 @@ import (
 // a last line without a line end would run into the next source's first line.
 type source struct{ name, text string }
 
-const commandLineSource = "the command line"
+// The names of the sources that are not files.
+const (
+	stdinSource       = "standard input"
+	commandLineSource = "the command line"
+)
 
 // A place is where a setting comes from.
 type place struct {
@@ -26,6 +30,9 @@ func (p place) String() string {
 	}
 	return fmt.Sprintf("line %d of %s", p.line, p.source)
 }
+
+// DefaultUserPlace says where the configuration declares the default user, if it does.
+func (c *Config) DefaultUserPlace() string { return c.userAt.String() }
 
 // readConfig reads a file, or all files that match a pattern. A pattern without matches is not an error.
 func (c *Config) readConfig(path string) (sources []source, err error) {

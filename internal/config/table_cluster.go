@@ -7,6 +7,7 @@ func (c *Config) replicationParams() []*Param {
 		special("replicaof", Immutable|MultiArg, replicaofValue{c}).alias("slaveof"),
 		optional("masteruser", Sensitive, &c.Masteruser).valkeyName("primaryuser"),
 		secret("masterauth", Sensitive, &c.Masterauth).valkeyName("primaryauth"),
+		optional("masterauth-file", Extra|Immutable, &c.MasterauthFile),
 		yesNo("replica-serve-stale-data", 0, &c.ReplicaServeStaleData, true).alias("slave-serve-stale-data"),
 		yesNo("replica-read-only", Debug, &c.ReplicaReadOnly, true).alias("slave-read-only"),
 		yesNo("replica-ignore-maxmemory", 0, &c.ReplicaIgnoreMaxmemory, true).alias("slave-ignore-maxmemory"),

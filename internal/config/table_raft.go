@@ -27,6 +27,7 @@ func (c *Config) raftParams() []*Param {
 		special("raft-nodes", flags|MultiArg, raftNodesValue{c}),
 		special("raft-labels", flags|MultiArg, labelsValue{&c.RaftLabels}),
 		secret("raft-join-token", Extra|Sensitive, &c.RaftJoinToken),
+		optional("raft-join-token-file", Extra|Immutable, &c.RaftJoinTokenFile),
 		integer("raft-port", flags, &c.RaftPort, 0, maxPort, 0),
 		integer("raft-proxy-port", flags, &c.RaftProxyPort, 0, maxPort, 0),
 		integer("raft-sentinel-port", flags, &c.RaftSentinelPort, 0, maxPort, 0),

@@ -35,12 +35,15 @@ func (c *Config) tlsParams() []*Param {
 		optional("tls-cert-file", Volatile, &c.TlsCertFile),
 		optional("tls-key-file", Volatile, &c.TlsKeyFile),
 		optional("tls-key-file-pass", Sensitive, &c.TlsKeyFilePass),
+		optional("tls-key-file-pass-file", Extra|Immutable, &c.TlsKeyFilePassFile),
 		optional("tls-alt-cert-file", Provisional|Volatile, &c.TlsAltCertFile),
 		optional("tls-alt-key-file", Provisional|Volatile, &c.TlsAltKeyFile),
 		optional("tls-alt-key-file-pass", Provisional|Sensitive, &c.TlsAltKeyFilePass),
+		optional("tls-alt-key-file-pass-file", Provisional|Immutable, &c.TlsAltKeyFilePassFile),
 		optional("tls-client-cert-file", Volatile, &c.TlsClientCertFile),
 		optional("tls-client-key-file", Volatile, &c.TlsClientKeyFile),
 		optional("tls-client-key-file-pass", Sensitive, &c.TlsClientKeyFilePass),
+		optional("tls-client-key-file-pass-file", Extra|Immutable, &c.TlsClientKeyFilePassFile),
 		optional("tls-dh-params-file", Volatile, &c.TlsDhParamsFile),
 		optional("tls-ca-cert-file", Volatile, &c.TlsCaCertFile),
 		optional("tls-ca-cert-dir", Volatile, &c.TlsCaCertDir),
@@ -152,6 +155,7 @@ func (c *Config) commandLogParams() []*Param {
 func (c *Config) securityParams() []*Param {
 	return []*Param{
 		secret("requirepass", Sensitive|Group, &c.Requirepass),
+		optional("requirepass-file", Extra|Immutable, &c.RequirepassFile),
 		text("aclfile", Immutable, &c.Aclfile, ""),
 		enum("acl-pubsub-default", Group, &c.AclPubsubDefault, aclPubsubNames, PubsubResetChannels),
 		integer("acllog-max-len", 0, &c.AcllogMaxLen, 0, math.MaxInt64, 128),

@@ -290,6 +290,13 @@ func (srv *Server) LoadUsers(declared []acl.Declaration) error {
 		return acl.RuleError("Users or roles are declared both in the configuration file and in an ACL file " +
 			"(aclfile). Declare them in only one place: guessing which one applies could grant unintended access.")
 	}
+	for _, d := range declared {
+		if d.Kind == "user" && d.Name == acl.DefaultName {
+			if err := srv.admin.CheckDefaultUser(d.Rules, srv.Cfg.DefaultUserPlace()); err != nil {
+				return err
+			}
+		}
+	}
 	disabled, err := srv.Users.Load(declared)
 	if err != nil {
 		return err

@@ -60,6 +60,10 @@ var settings = []setting{
 	{name: "shell", ids: rootIDs, login: "-a secret", parameter: "requirepass secret", yaml: `
 		command: ["sh", "-c", "redis-server --requirepass \"$$PASSWORD\""]
 		environment: {PASSWORD: secret}`},
+	{name: "REDIS_PASSWORD", ids: redisIDs, login: "-a secret", parameter: "requirepass secret",
+		yaml: "environment: {REDIS_PASSWORD: secret}"},
+	{name: "REDIS_ARGS", ids: redisIDs, login: "-a secret", parameter: "requirepass secret",
+		yaml: `environment: {REDIS_ARGS: "--requirepass secret --appendonly yes"}`},
 	{name: "shell without a password", ids: rootIDs, yaml: `command: /bin/sh -c "mkdir -p /data/x && redis-server"`},
 	{name: "shell that calls the entry point", ids: redisIDs, yaml: `
 		command: sh -c "exec docker-entrypoint.sh redis-server"

@@ -79,7 +79,11 @@ func (a *Admin) rewriteConfig(includeDefaults bool) error {
 
 // RewriteOptions returns the options for CONFIG REWRITE, which include the lines that define the ACL users and roles.
 func (a *Admin) RewriteOptions() config.RewriteOptions {
-	return config.RewriteOptions{ACL: a.engine.Users.Lines(false), Normalize: a.engine.Users.Normalize}
+	users := a.engine.Users
+	return config.RewriteOptions{
+		ACL: users.Lines(false), Normalize: users.Normalize, Stored: a.storedLine,
+		NoPassword: users.Default().AllowsAnonymous(),
+	}
 }
 
 func (a *Admin) aclSave(s *engine.Session, c *command.Ctx) {
@@ -90,7 +94,7 @@ func (a *Admin) aclSave(s *engine.Session, c *command.Ctx) {
 	}
 	a.replaceFile(s, c, func() error {
 		var text string
-		err := a.engine.WithGate(func(*keyspace.Worker) { text = a.engine.Users.Text() })
+		err := a.engine.WithGate(func(*keyspace.Worker) { text = a.aclFileText() })
 		if err == nil {
 			err = a.cfg.ReplaceFile(path, text)
 		}

@@ -77,6 +77,7 @@ func connectionFlags(f *pflag.FlagSet, passwordVariable string) *connection {
 	f.StringVar(&c.sentinelUser, "sentinel-user", "", "log in to the Sentinels as the user `NAME`")
 	f.StringVar(&c.sentinelPassword, "sentinel-password", "",
 		"log in to the Sentinels with `PASSWORD`; to hide it from ps, set "+sentinelPasswordVariable+" instead")
+	cmdline.SecretFileFlag(f, "sentinel-password", &c.sentinelPassword)
 	return c
 }
 

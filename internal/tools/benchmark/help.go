@@ -13,6 +13,8 @@ Server:
  -s <socket>        Unix socket; overrides host and port
  -u <uri>           redis://[[user:]password@]host[:port][/db], rediss:// for TLS
  -a <password>      Password for AUTH
+ --password-file <file>
+                    Read the password from a file
  --user <username>  User for AUTH; requires -a
  --dbnum <db>       Database to SELECT (0)
  -3                 Use RESP3

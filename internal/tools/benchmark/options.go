@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"vermilion/internal/base/textfile"
 )
 
 const (
@@ -131,6 +133,11 @@ var flags = map[string]flag{
 	"-a": {parse: func(o *options, v string) error {
 		o.password, o.auth = v, true
 		return nil
+	}},
+	"--password-file": {parse: func(o *options, path string) (err error) {
+		o.password, err = textfile.ReadSecret(path)
+		o.auth = true
+		return err
 	}},
 	"--dbnum": integer(0, math.MaxInt32, func(o *options, n int64) { o.db = int(n) }),
 	"-3":      boolean(func(o *options) *bool { return &o.resp3 }),

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"vermilion/internal/net/tlsconf"
+	"vermilion/internal/testutil/texttest"
 )
 
 func TestParseOptions(t *testing.T) {
@@ -172,4 +173,14 @@ func TestSelectTests(t *testing.T) {
 			t.Errorf("%q: %q, unknown %q", c.list, titles, unknown)
 		}
 	}
+}
+
+func TestPasswordFile(t *testing.T) {
+	texttest.CheckSecret(t, "a wört", func(path string) (string, error) {
+		o, err := parseOptions([]string{"--password-file", path})
+		if err != nil || !o.auth {
+			return "", err
+		}
+		return o.password, nil
+	})
 }

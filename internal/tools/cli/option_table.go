@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/base/words"
 )
 
@@ -25,6 +26,7 @@ var optionTable = map[string]option{
 	"-u":                {true, (*Options).parseURI},
 	"-a":                {true, setPass},
 	"--pass":            {true, setPass},
+	"--password-file":   {true, setPassFromFile},
 	"--user":            {true, func(o *Options, arg string) error { o.User, o.HasUser = arg, true; return nil }},
 	"--askpass":         {false, flag(func(o *Options) *bool { return &o.AskPass })},
 	"--no-auth-warning": {false, flag(func(o *Options) *bool { return &o.NoWarn })},
@@ -236,6 +238,15 @@ func output(format Output) func(*Options, string) error {
 func setPass(o *Options, arg string) error {
 	o.Pass, o.HasPass = arg, true
 	return nil
+}
+
+func setPassFromFile(o *Options, path string) error {
+	password, err := textfile.ReadSecret(path)
+	if err != nil {
+		return fail("Can't read the password: %s\n", err)
+	}
+	o.NoWarn = true
+	return setPass(o, password)
 }
 
 func setQuotedPattern(o *Options, arg string) error {

@@ -114,3 +114,10 @@ func TestBinaryInputIsKept(t *testing.T) {
 		}
 	}
 }
+
+func TestPasswordAsSaved(t *testing.T) {
+	texttest.CheckSecret(t, "a wört", func(path string) (string, error) {
+		words, err := sentBy(t, os.DevNull, "--password-file", path, "PING")
+		return strings.TrimSuffix(strings.TrimPrefix(strings.Join(words, " "), "AUTH "), " PING"), err
+	})
+}

@@ -48,6 +48,8 @@ Connection
   -a <password>      password; overrides the environment variable
                      REDISCLI_AUTH, which is the safer choice
   --pass <password>  same as -a
+  --password-file <file>
+                     read the password from a file
   --user <name>      ACL user name
   --askpass          prompt for the password; overrides -a and REDISCLI_AUTH
   --no-auth-warning  do not warn about a password on the command line

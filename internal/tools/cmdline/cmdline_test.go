@@ -10,6 +10,7 @@ import (
 
 	"vermilion/internal/base/version"
 	"vermilion/internal/net/tlsconf"
+	"vermilion/internal/testutil/texttest"
 	"vermilion/internal/tools/remote"
 )
 
@@ -97,4 +98,16 @@ func TestMessagesTakeOneLine(t *testing.T) {
 	if text := out.String(); strings.Count(text, "\n") != 2 || strings.Contains(text, "\r") {
 		t.Errorf("got %q, want two lines", text)
 	}
+}
+
+func TestPasswordFile(t *testing.T) {
+	texttest.CheckSecret(t, "a wört", func(path string) (string, error) {
+		f := pflag.NewFlagSet("test", pflag.ContinueOnError)
+		c, server := ConnectionFlags(f, "source-", "TEST_PASSWORD"), new(remote.Server)
+		if err := f.Parse([]string{"--source-password-file", path}); err != nil {
+			return "", err
+		}
+		err := c.Apply(server)
+		return server.Password, err
+	})
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/net/tlsconf"
 	"vermilion/internal/tools/remote"
 )
@@ -19,6 +20,14 @@ func TLSFlags(f *pflag.FlagSet, prefix string, c *tlsconf.Client) {
 	f.StringVar(&c.Key, prefix+"key", "", "the `FILE` with the private key for --"+prefix+"cert")
 	f.StringVar(&c.SNI, prefix+"sni", "", "ask for the certificate of `NAME` (default: the host that is dialed)")
 	f.BoolVar(&c.Insecure, prefix+"insecure", false, "do not verify the server's certificate")
+}
+
+// SecretFileFlag defines the option that reads the secret of the option name from a file. The last of the two applies.
+func SecretFileFlag(f *pflag.FlagSet, name string, secret *string) {
+	f.Func(name+"-file", "read --"+name+" from `FILE`", func(path string) (err error) {
+		*secret, err = textfile.ReadSecret(path)
+		return err
+	})
 }
 
 // Connection holds the options for connecting and logging in to a server.
@@ -34,6 +43,7 @@ func ConnectionFlags(f *pflag.FlagSet, prefix, passwordVariable string) *Connect
 	f.StringVar(&c.user, prefix+"user", "", "log in as the user `NAME`")
 	f.StringVar(&c.password, prefix+"password", "",
 		"log in with `PASSWORD`; to hide it from ps, set "+passwordVariable+" instead")
+	SecretFileFlag(f, prefix+"password", &c.password)
 	TLSFlags(f, prefix, &c.tls)
 	return c
 }

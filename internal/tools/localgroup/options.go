@@ -61,6 +61,9 @@ func parseOptions(args []string) (*options, error) {
 	if o.cfg.Aclfile != "" { // a node would look for a relative path in its own directory
 		o.shared = append(o.shared, "--aclfile", o.cfg.Resolve(o.cfg.Aclfile))
 	}
+	for _, file := range o.cfg.SecretFiles() {
+		o.shared = append(o.shared, "--"+file.Name, file.Value)
+	}
 	return o, nil
 }
 

@@ -95,10 +95,11 @@
 
 {{- define "vermilion.validateConfig" -}}
 {{- $known := .Files.Lines "files/parameters.txt" }}
-{{- $own := list "port" "bind" "dir" "aclfile" "requirepass" "(master|primary)(auth|user)" "(replica|slave)of"
+{{- $own := list "port" "bind" "dir" "aclfile" "requirepass(-file)?" "(master|primary)(auth|user)" "masterauth-file"
+  "(replica|slave)of"
   "preload-file" "daemonize" "metrics-(port|bind)" "cluster-port"
-  "raft-(group|cluster|prefer-leader|nodes|port|proxy-port|dir|join-token|labels)"
-  "tls-(port|replication|cluster|auth-clients|(cert|key|ca-cert)-file|.*-pass)" }}
+  "raft-(group|cluster|prefer-leader|nodes|port|proxy-port|dir|join-token(-file)?|labels)"
+  "tls-(port|replication|cluster|auth-clients|(cert|key|ca-cert)-file|.*-pass(-file)?)" }}
 {{- if ne .Values.mode "durable" }}
   {{- $own = append $own "cluster-enabled" }}
 {{- else if .Values.durable.shards }}

@@ -133,6 +133,7 @@ func startScratch(
 	password := rand.Text()
 	cmd := exec.CommandContext(s.ctx, program, "-", "--dir", s.dir)
 	cmd.Args = append(cmd.Args, args...)
+	cmd.Env = append(os.Environ(), "REDIS_PASSWORD=", "REDIS_PASSWORD_FILE=") // the image's server would require them
 	port := listener.Addr().(*net.TCPAddr).Port
 	cmd.Stdin = strings.NewReader(fmt.Sprintf(scratchConfig, s.socket(), databases, port, password))
 	go s.supervise(cmd)

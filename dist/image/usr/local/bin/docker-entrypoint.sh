@@ -1,6 +1,7 @@
 #!/bin/sh
-# The entry point of Vermilion's image. It accepts the commands and the variables of the official images of Redis and
-# Valkey; see docs/getting-started/docker.md. Every path ends in exec, so that the command gets the container's signals.
+# The entry point of Vermilion's image. It accepts the commands and the variables of the images of Redis, Redis Stack
+# and Valkey; see docs/getting-started/docker.md. Every path ends in exec, so that the command gets the container's
+# signals.
 set -eu
 
 case ${1-} in
@@ -16,8 +17,34 @@ redis-server | redis-sentinel | valkey-server | valkey-sentinel) ;;
 *) exec "$@" ;;
 esac
 
-# Split the variable into words, but leave a word such as "*" as it is.
+# Split the variables into words, but leave a word such as "*" as it is.
 set -f
+
+# REDIS_ARGS is not for a Sentinel, which may share the server's environment.
+case "${1##*/} $* " in
+redis-sentinel* | valkey-sentinel* | *' --sentinel '*) REDIS_ARGS= ;;
+esac
+# A password becomes REDIS_PASSWORD, which the server reads unless its configuration has a password of its own.
+pending=
+for word in ${REDIS_ARGS-}; do
+	if [ -n "$pending" ]; then
+		if [ "${REDIS_PASSWORD:-$word}" != "$word" ]; then
+			echo "${0##*/}: REDIS_PASSWORD and --requirepass in REDIS_ARGS differ; remove one of them" >&2
+			exit 1
+		fi
+		export REDIS_PASSWORD="$word"
+		pending=
+	elif [ "$word" = --requirepass ]; then
+		pending=$word
+	else
+		set -- "$@" "$word"
+	fi
+done
+if [ -n "$pending" ]; then
+	echo "${0##*/}: --requirepass in REDIS_ARGS has no value" >&2
+	exit 1
+fi
+
 # shellcheck disable=SC2086
 set -- "$@" ${VALKEY_EXTRA_FLAGS-}
 
