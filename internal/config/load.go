@@ -356,6 +356,11 @@ func (l *loader) applyDirective(d Directive) error {
 			}
 		}
 	case name == "loadmodule" && n >= 2:
+		if err := l.applyModuleArgs(d.Words[1], d.Words[2:]); err != nil {
+			return err
+		}
+	case strings.HasPrefix(name, "ldap."): // otherwise the module is known to be unused
+		return reason("authentication with LDAP is not supported")
 	case strings.Contains(name, ".") && n >= 2:
 	case name == "sentinel":
 		if n == 1 { // the --sentinel option, already handled by Load

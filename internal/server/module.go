@@ -1,10 +1,8 @@
 package server
 
 import (
-	"path/filepath"
-	"slices"
-
 	"vermilion/internal/command"
+	"vermilion/internal/config"
 	"vermilion/internal/server/engine"
 )
 
@@ -35,30 +33,24 @@ func (srv *Server) refuseModule(path string) {
 	srv.Log.Warningf("Module %s failed to load: this server does not support Redis modules", path)
 }
 
-// builtInModuleFiles are the files of the modules that come with Redis 8 and whose commands are built in.
-var builtInModuleFiles = []string{"redisbloom.so", "redisearch.so", "rejson.so", "redistimeseries.so"}
-
-// LoadModules reports whether the server can start with the loadmodule directives of its configuration. It cannot if a
-// module is not built in, because its commands or data would be missing. Nor can it ignore a module's arguments, which
-// may say how long to keep data.
+// LoadModules reports whether the server can start with the loadmodule directives of its configuration. It cannot with
+// an unknown module, because its commands or data would be missing.
 func (srv *Server) LoadModules() bool {
 	for _, d := range srv.Cfg.Directives {
 		if d.Words[0] != "loadmodule" {
 			continue
 		}
-		path, args := d.Words[1], d.Words[2:]
-		switch {
-		case !slices.Contains(builtInModuleFiles, filepath.Base(path)):
-			srv.refuseModule(path)
-		case len(args) > 0:
-			srv.Log.Warningf("Module %s is built in, but takes no arguments: replace '%s' with configuration "+
-				"parameters", path, args[0])
-		default:
+		switch path := d.Words[1]; config.KindOfModule(path) {
+		case config.BuiltInModule:
 			srv.Log.Noticef("Module %s is not loaded, because its commands are built in", path)
-			continue
+		case config.OmittedModule:
+			srv.Log.Warningf("Module %s is not loaded, and its features are not available. If you do not use them, "+
+				"remove its loadmodule line.", path)
+		default:
+			srv.refuseModule(path)
+			srv.Log.Warningf("Can't load module from %s: server aborting", path)
+			return false
 		}
-		srv.Log.Warningf("Can't load module from %s: server aborting", path)
-		return false
 	}
 	return true
 }
