@@ -23,7 +23,7 @@ func TestMain(m *testing.M) {
 	if filepath.Base(os.Args[0]) == "redis-cli" {
 		os.Exit(cli.Main(os.Args))
 	}
-	os.Exit(m.Run())
+	os.Exit(oracle.Main(m))
 }
 
 const keys = 1000
@@ -252,4 +252,52 @@ func (c *processes) awaitReply(node int, want string, args ...string) {
 	oracle.Eventually(c.T, fmt.Sprintf("%s on node %d contains %q", args, node, want), func() bool {
 		return strings.Contains(c.do(node, args...), want)
 	})
+}
+
+// A Redis node cannot prove the password on the bus, so a member must be told to meet it.
+func TestProtectedClusterForms(t *testing.T) {
+	t.Parallel()
+	for _, tc := range []struct {
+		name, nodes string // V for Vermilion, R for Redis; the last node is added later
+		realCLI     bool
+	}{
+		{"our redis-cli, our nodes", "VVVV", false},
+		{"our redis-cli, mixed", "VRVR", false},
+		{"Redis's redis-cli, our nodes", "VVVV", true},
+		{"Redis's redis-cli, through a Redis node", "RVVR", true},
+	} {
+		t.Run(tc.name, func(t *testing.T) {
+			t.Parallel()
+			var c *processes
+			var addrs []string
+			for _, kind := range tc.nodes {
+				bin := oracle.Ours(t)
+				if kind == 'R' {
+					bin = oracle.Real(t)
+				}
+				one := start(t, bin, 1)
+				addrs = append(addrs, one.nodes[0].Addr)
+				if c == nil {
+					c = one
+				} else {
+					c.nodes = append(c.nodes, one.nodes[0])
+				}
+			}
+			program := c.ours
+			if tc.realCLI {
+				program = c.real
+			}
+			for i, args := range [][]string{append([]string{"create"}, addrs[:3]...), {"add-node", addrs[3], addrs[0]}} {
+				if out, status := c.call(program, "yes\n", append([]string{"--cluster"}, args...)...); status != 0 {
+					t.Fatalf("%s: status %d\n%s", args[0], status, out)
+				}
+				for node := range 3 + i {
+					oracle.Eventually(t, "all nodes know each other", func() bool {
+						view := c.do(node, "CLUSTER", "NODES")
+						return strings.Count(view, " connected") == 3+i && !strings.Contains(view, "handshake")
+					})
+				}
+			}
+		})
+	}
 }

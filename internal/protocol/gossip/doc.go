@@ -9,7 +9,8 @@
 //	node ──── Ping, with gossip about other nodes ────> node
 //	     <─── Pong, with the same content ─────────────
 //
-// In this way every node learns the slots and the epoch of every other node within half of the node timeout.
+// In this way every node learns the slots and the epoch of every other node within half of the node timeout. A node
+// with a password ignores the nodes that have not been admitted; see admission.go.
 //
 // [State] is a deterministic state machine without sockets, files or clocks. The caller (package clusternode) feeds it
 // events and performs the I/O that it requests:

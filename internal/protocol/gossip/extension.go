@@ -56,6 +56,7 @@ const (
 	extReplicaPriority
 
 	extSecret = extClientIPv4
+	extProof  = bothDialectsMark << 8 // only this server has it
 )
 
 const (
@@ -128,6 +129,9 @@ func (m *Message) appendExtensions(b []byte) []byte {
 	if m.ReceiverDialect&SupportsSecret != 0 && m.Secret != "" {
 		extension(extSecret, []byte(m.Secret)...)
 	}
+	for _, p := range m.Proofs {
+		extension(extProof, p[:]...)
+	}
 	be.PutUint16(b[offExtensions:], uint16(count))
 	return b
 }
@@ -192,6 +196,11 @@ func (m *Message) decodeExtension(t uint16, b []byte) error {
 		return port(&m.ClientPort)
 	case t == extClientTLSPort:
 		return port(&m.ClientTLSPort)
+	case t == extProof:
+		if len(b) != len(Proof{}) || len(m.Proofs) == maxProofs {
+			return errors.New("invalid proof, or too many")
+		}
+		m.Proofs = append(m.Proofs, Proof(b))
 	case t == extZone:
 		return str(&m.Zone)
 	case t == extReplicaPriority:

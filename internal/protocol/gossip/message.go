@@ -30,6 +30,10 @@ const (
 	messageTypes
 )
 
+// Challenge asks the sender of a Meet to prove a password. It has a random number in place of the sender's ID, and no
+// body. Only this server has the type, whose number is far from those of Redis and Valkey.
+const Challenge MessageType = bothDialectsMark << 8
+
 var messageNames = [messageTypes]string{
 	"ping", "pong", "meet", "fail", "publish", "auth-req", "auth-ack", "update", "mfstart", "module",
 	"publishshard",
@@ -81,6 +85,7 @@ type Message struct {
 	Profile              // zero if there are no extensions
 	Forgotten       []Forgotten
 	Secret          string  // see State.Secret; "" if not sent
+	Proofs          []Proof // in a Meet that answers a Challenge
 	ReceiverDialect Dialect // the extensions that the receiver supports; Encode omits the others
 	About           string  // for FailMessage and Update: the ID of the node concerned
 	Epoch           uint64  // for Update: the configuration epoch of the node About, which owns the slots in Claims

@@ -77,6 +77,9 @@ type Node struct {
 	recheckIP   bool  // Hostname has led elsewhere than to IP, which gets one more attempt
 	hasAnswered bool  // it has sent a pong since the local node started
 
+	provedID   string // in a handshake that a proof has started: the ID of the node that gave the proof
+	challenged bool   // in a handshake: it has asked for a proof
+
 	created    int64
 	metAt      int64 // when its CLUSTER MEET handshake completed; 0 if it is known from gossip or nodes.conf
 	failedAt   int64
@@ -195,4 +198,5 @@ type Link struct {
 	closed     bool
 	unanswered int     // number of sent messages that still await a Pong
 	dialect    Dialect // the remote node's dialect, as last announced
+	challenge  string  // the random number that an unknown node was sent on this inbound link
 }

@@ -13,9 +13,7 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 		s.log.Warningf("Received an invalid cluster bus message: %v", err)
 		return nil
 	}
-	if m.Type < messageTypes {
-		s.received.add(m.Type, len(data))
-	}
+	s.received.add(m.Type, len(data))
 	if int(m.Type) == s.dropFilter || s.dropFilter == -2 {
 		s.log.Warningf("Dropping packet that matches debug drop filter")
 		if s.closeOnDrop {
@@ -28,6 +26,9 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 		return nil
 	}
 	sender := s.sender(l, m)
+	if sender == nil && l.Inbound && s.Protected && !s.admit(l, m) {
+		return nil
+	}
 	l.dialect = m.dialect()
 	if sender != nil {
 		sender.dialect = l.dialect
@@ -65,24 +66,30 @@ func (s *State) Receive(l *Link, data []byte) (published *Message) {
 			s.todo |= checkElection
 		}
 	case MFStart:
-		if sender == nil || sender.Master != s.Self {
-			break
-		}
-		if s.inCutover() {
-			s.postponedFailover = sender
-		} else {
-			s.pauseWritesFor(sender)
-		}
+		s.receiveMFStart(sender)
 	case Update:
 		if sender != nil {
 			s.receiveUpdate(m)
 		}
+	case Challenge:
+		s.answerChallenge(l, m)
 	case ModuleMessage:
 	default:
 		s.log.Warningf("Received unknown packet type: %d", m.Type)
 	}
 	s.finish()
 	return published
+}
+
+// receiveMFStart begins the manual failover that a replica of this node has asked for.
+func (s *State) receiveMFStart(sender *Node) {
+	switch {
+	case sender == nil || sender.Master != s.Self:
+	case s.inCutover():
+		s.postponedFailover = sender
+	default:
+		s.pauseWritesFor(sender)
+	}
 }
 
 // sender returns the node that sent the message, or nil if that node is unknown. If l is a new inbound link, sender
@@ -132,6 +139,9 @@ func (s *State) receivePing(l *Link, sender *Node, m *Message) {
 			newNode.Port = m.Port
 			newNode.OtherPort = m.OtherPort
 			newNode.BusPort = m.BusPort
+			if l.challenge != "" {
+				newNode.provedID = m.Sender
+			}
 			s.todo |= save
 		}
 		s.sendPing(l, Pong)
@@ -247,14 +257,18 @@ func (m *Message) senderIP(l *Link) string {
 	return l.RemoteIP
 }
 
-// identifyPeer completes the pending handshake of an outbound link, if there is one. If a known node has answered it,
-// identifyPeer closes the link and returns false.
+// identifyPeer completes the pending handshake of an outbound link, if there is one. If a known node or the wrong one
+// has answered it, identifyPeer closes the link and returns false.
 func (s *State) identifyPeer(l *Link, sender *Node, m *Message) bool {
 	n := l.Node
 	switch {
 	case n.Is(Handshake) && sender != nil:
 		s.log.Verbosef("Handshake: we already know node %s, updating the address if needed.", sender)
 		s.updateAddress(sender, l, m)
+		s.dropNode(n)
+		return false
+	case n.Is(Handshake) && n.provedID != "" && n.provedID != m.Sender:
+		s.warnOfAdmission("Refusing node %s, which answers at the address that node %s announces", m.Sender, n.provedID)
 		s.dropNode(n)
 		return false
 	case n.Is(Handshake):

@@ -237,8 +237,10 @@ type Traffic struct {
 }
 
 func (t *Traffic) add(m MessageType, bytes int) {
-	t.Messages[m]++
-	t.Bytes[m] += int64(bytes)
+	if m < messageTypes {
+		t.Messages[m]++
+		t.Bytes[m] += int64(bytes)
+	}
 }
 
 // Traffic returns the counters since the start or the last ResetTraffic.

@@ -36,7 +36,7 @@ type Logger interface {
 }
 
 // State is the view of the cluster from one node, Self. It is a state machine that is driven by events: bus messages,
-// connection changes, timer ticks and commands. For each event, the caller updates the fields from Now to Yielding,
+// connection changes, timer ticks and commands. For each event, the caller updates the fields from Now to Protected,
 // calls the event's method, and then acts on Changed and TakeWork. State is not safe for concurrent use.
 type State struct {
 	Now      int64 // Unix ms
@@ -45,7 +45,11 @@ type State struct {
 	NoData   bool  // on a replica: a full synchronization has discarded the old data and is not complete
 	Unfit    bool  // on a replica: another server may have better data, so only a manual failover may promote it
 	Yielding bool  // on a master: it has lost writes in a restart, and a replica should take over
+	// Protected is set if clients need a password for CLUSTER MEET. So do unknown nodes then; see admission.go.
+	Protected bool
 	Settings
+	// Passwords returns the current passwords. It is called only while nodes meet.
+	Passwords func() Passwords
 
 	Self         *Node
 	CurrentEpoch uint64
@@ -72,6 +76,8 @@ type State struct {
 	imports     []*pendingImport
 
 	formerLineages []string // see FormerLineages
+
+	nextAdmissionWarning int64 // see warnOfAdmission
 
 	hasOwnIP bool // a connection has revealed this node's IP address since it started
 
@@ -168,7 +174,7 @@ func New(log Logger, random *rand.Rand) *State {
 	s := &State{
 		log: log, rand: random, byID: map[string]*Node{}, forgotten: map[string]int64{},
 		migrating: map[int]*Node{}, importing: map[int]*Node{}, down: true, numVotingMasters: 1, dropFilter: -1,
-		states: slotStates{origins: map[int]origin{}},
+		states: slotStates{origins: map[int]origin{}}, Passwords: func() Passwords { return Passwords{} },
 	}
 	s.manual.offset = -1
 	s.Secret = s.newID()

@@ -51,6 +51,9 @@ type machine struct {
 	data *replicationtest.Server // if set, it takes the place of offset; see restart_test.go
 
 	onChange func() // called after applyChange; may be nil
+
+	passwords [][]byte
+	alter     func(data []byte) []byte // applied to each message that it sends; may be nil
 }
 
 // end is one end of a connection.
@@ -78,15 +81,8 @@ func (silent) Warningf(string, ...any) {}
 func newWorld(t testing.TB, seed uint64, masters, replicas int) *world {
 	t.Helper()
 	w := &world{World: sim.New(seed), t: t, seed: seed, owners: map[uint64]string{}}
-	for i := range masters * (1 + replicas) {
-		m := &machine{Node: w.AddNode(), w: w, offset: 1}
-		m.settings = Settings{
-			NodeTimeout: testTimeout, ForgetTime: 60_000, GossipPercent: 10, ManualTimeout: 5000,
-			ReplicaPingPeriod: 10_000, ValidityFactor: 10, MigrationBarrier: 1, AllowMigration: true,
-			RequireFullCoverage: true, Port: firstPort + i, Bus: firstPort + i + BusOffset,
-		}
-		w.nodes = append(w.nodes, m)
-		m.boot()
+	for range masters * (1 + replicas) {
+		w.addMachine()
 	}
 	for i, m := range w.nodes {
 		m.must(m.do(func(s *State) error { return s.SetEpoch(int64(i + 1)) }))
@@ -105,6 +101,19 @@ func newWorld(t testing.TB, seed uint64, masters, replicas int) *world {
 	return w
 }
 
+// addMachine starts a node that knows no other.
+func (w *world) addMachine() *machine {
+	m, port := &machine{Node: w.AddNode(), w: w, offset: 1}, firstPort+len(w.nodes)
+	m.settings = Settings{
+		NodeTimeout: testTimeout, ForgetTime: 60_000, GossipPercent: 10, ManualTimeout: 5000,
+		ReplicaPingPeriod: 10_000, ValidityFactor: 10, MigrationBarrier: 1, AllowMigration: true,
+		RequireFullCoverage: true, Port: port, Bus: port + BusOffset,
+	}
+	w.nodes = append(w.nodes, m)
+	m.boot()
+	return m
+}
+
 func (m *machine) must(err error) {
 	if err != nil {
 		m.w.t.Helper()
@@ -115,6 +124,7 @@ func (m *machine) must(err error) {
 // boot starts the process with what is on its disk.
 func (m *machine) boot() {
 	m.s = New(silent{}, m.w.Rand)
+	m.s.Passwords = func() Passwords { return Passwords{Accepted: m.passwords, Offered: m.passwords} }
 	m.ends = map[*Link]*end{}
 	m.stale, m.kept, m.promised = false, time.Time{}, time.Time{}
 	m.heard, m.lastEvent = m.Now(), m.Now().UnixMilli()
@@ -189,6 +199,7 @@ func (m *machine) do(event func(s *State) error) error {
 	m.checkStall()
 	s := m.s
 	s.Now, s.Offset, s.DataAge = m.Now().UnixMilli(), m.offset, m.Now().Sub(m.heard).Milliseconds()
+	s.Protected = m.passwords != nil
 	if m.data != nil {
 		m.reportData()
 	}
@@ -226,6 +237,9 @@ func (m *machine) do(event func(s *State) error) error {
 
 func (m *machine) send(list []Packet) {
 	for _, p := range list {
+		if m.alter != nil {
+			p.Data = m.alter(p.Data)
+		}
 		if e := m.ends[p.Link]; e != nil {
 			m.Send(e.peer.at.Node, func() { e.peer.arrive(p.Data) })
 		}

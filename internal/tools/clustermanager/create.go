@@ -188,8 +188,12 @@ func (m *Manager) awaitJoin(newcomer *plan.Node) error {
 			return err
 		}
 		joined, err := m.allJoined()
-		if err == nil && !joined && newcomer != nil {
-			err = m.introduce(newcomer)
+		switch {
+		case err != nil || joined:
+		case newcomer != nil:
+			err = m.introduce(m.nodes, newcomer)
+		default:
+			err = m.introduce(m.nodes[:1], m.nodes[1:]...)
 		}
 		if err != nil {
 			return err

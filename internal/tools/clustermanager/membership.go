@@ -57,7 +57,7 @@ func (m *Manager) addNode() error {
 		// node. A run with a Watcher uses awaitJoin instead, which also reports unreachable nodes and can be canceled.
 		m.poll(20*time.Second, func() bool {
 			joined, err := m.allJoined()
-			return joined || err != nil || m.introduce(n) != nil
+			return joined || err != nil || m.introduce(m.nodes, n) != nil
 		})
 	} else if err := m.awaitJoin(n); err != nil {
 		return err
@@ -72,22 +72,27 @@ func (m *Manager) addNode() error {
 	return nil
 }
 
-// introduce sends CLUSTER MEET with the new node's address to each node that does not know it yet. Gossip alone is not
-// enough, because the new node may have been removed from this cluster recently, and nodes ignore gossip about such a
-// node.
-func (m *Manager) introduce(newcomer *plan.Node) error {
+// introduce sends CLUSTER MEET with a newcomer's address to each member that does not know it yet. A member with a
+// password refuses a newcomer that cannot prove it, such as a Redis node. Nodes also ignore gossip about a node that
+// has been removed from their cluster recently.
+func (m *Manager) introduce(members []*plan.Node, newcomers ...*plan.Node) error {
 	const meetInterval = 2 * time.Second
 	if time.Since(m.lastMeet) < meetInterval {
 		return nil
 	}
 	m.lastMeet = time.Now()
-	for _, n := range m.nodes {
+	for _, n := range members {
 		view, _, err := m.view(n)
-		if err == nil && plan.ByID(view, newcomer.ID) == nil {
-			err = m.meet(n, newcomer)
-		}
 		if err != nil {
 			return err
+		}
+		for _, newcomer := range newcomers {
+			if plan.ByID(view, newcomer.ID) != nil {
+				continue
+			}
+			if err := m.meet(n, newcomer); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

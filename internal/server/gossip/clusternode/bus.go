@@ -25,8 +25,8 @@ type busLink struct {
 	m    *Node
 	link *gossip.Link
 	conn net.Conn // nil while the link is being dialed
-	// ticket is nil for an outbound link. The bus has no authentication, so an inbound link counts as authenticated
-	// once a known node has sent a message on it.
+	// ticket is nil for an outbound link. An inbound link counts as authenticated once a known node has sent a
+	// message on it.
 	ticket *preauth.Ticket
 
 	mu      sync.Mutex // guards the fields below; no other lock is taken while it is held

@@ -145,6 +145,7 @@ func (ms *Membership) OpenCluster() error {
 	}
 	m.ctx, m.quit = context.WithCancel(context.Background())
 	m.state = gossip.New(ms.log, newSecureRand())
+	m.state.Passwords = ms.passwords
 	m.state.Now, m.state.TLS = ms.monotonicMillis(time.Now()), ms.cfg.TlsCluster
 	if err = m.openFile(); err == nil {
 		m.shardID = m.state.Self.Shard()
@@ -399,7 +400,8 @@ func (ms *Membership) monotonicMillis(now time.Time) int64 {
 	return ms.engine.Lifecycle.Started.UnixMilli() + now.Sub(ms.engine.Lifecycle.Started).Milliseconds()
 }
 
-// refreshInputs updates the cluster state's clock and replication status. The caller must hold the gate and m.mu.
+// refreshInputs updates the cluster state's clock, replication status and protection. The caller must hold the gate and
+// m.mu.
 func (m *Node) refreshInputs() {
 	s, ms := m.state, m.membership
 	now := time.Now()
@@ -408,6 +410,7 @@ func (m *Node) refreshInputs() {
 	s.DataAge = 0
 	s.NoData = ms.persist.Incomplete()
 	s.Unfit = false
+	s.Protected = ms.isProtected()
 	s.Yielding = ms.engine.Conditions.Any(engine.Yielding)
 	if ms.engine.IsReplica() {
 		c := ms.replicaRole.Candidacy(now)
