@@ -36,3 +36,34 @@ func (c *Ctx) mayReadAllKeys() bool {
 	}
 	return c.User == nil || c.User.ReadsAllKeys(c.Row, c.Args, c.DB.Index)
 }
+
+// SeesKey reports whether the reply may name a key of the selected database that the command's arguments do not name.
+func (c *Ctx) SeesKey(name []byte) bool { return c.User == nil || c.User.SeesKey(c.DB.Index, name) }
+
+// SeesAllKeys reports whether SeesKey holds for every name, so that a loop over many keys need not call it.
+func (c *Ctx) SeesAllKeys() bool { return c.User == nil || c.User.SeesAllKeys(c.DB.Index) }
+
+const errHiddenKeys = "NOPERM The result would be incomplete, because this user has no permissions to access some keys"
+
+// ReplyWithAllNames replies with the names that list passes to add, or with an error if the user may not see one of
+// them. It is for callers that take the list for complete: a tool that moves a slot would lose the omitted keys.
+func (c *Ctx) ReplyWithAllNames(list func(add func(name []byte))) {
+	mark, n := c.Mark(), 0
+	complete := true
+	list(func(name []byte) {
+		complete = complete && c.SeesKey(name)
+		c.Bulk(name)
+		n++
+	})
+	if !complete {
+		c.refuseIncomplete(mark)
+		return
+	}
+	c.SetArray(mark, n)
+}
+
+// refuseIncomplete replaces the names that were written since mark with an error.
+func (c *Ctx) refuseIncomplete(mark int) {
+	c.Buf = c.Buf[:mark]
+	c.Error(errHiddenKeys)
+}

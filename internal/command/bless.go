@@ -83,8 +83,10 @@ func blessScan(c *Ctx) {
 	}
 	mark, n := c.Mark(), 0
 	cursor = c.DB.ScanBlessed(c.W, cursor, int(min(count, maxScanCount)), func(name string) {
-		c.BulkString(name)
-		n++
+		if c.SeesKey([]byte(name)) {
+			c.BulkString(name)
+			n++
+		}
 	})
 	c.scanReply(mark, cursor, n)
 }

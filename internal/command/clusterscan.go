@@ -56,7 +56,7 @@ func ClusterScan(c *Ctx, rangeEnd func(slot int) int) {
 	if !singleSlot {
 		end = rangeEnd(slot)
 	}
-	keys := keyScan{c: c, o: o, mark: c.Mark()}
+	keys := keyScan{c: c, o: o, mark: c.Mark(), limited: !c.SeesAllKeys()}
 	slot, position = c.DB.ScanSlots(c.W, slot, end, position, min(o.count, maxScanCount), keys.visit)
 	keys.expire()
 	cursor := "0"

@@ -10,26 +10,23 @@ import (
 	"vermilion/internal/storage/table"
 )
 
-// The commands DBSIZE, RANDOMKEY, KEYS and SCAN cover a whole database. Unlike other handlers, theirs are called with
+// The commands DBSIZE, KEYS and SCAN cover a whole database. Unlike other handlers, theirs are called with
 // no keyspace stripe locked. Instead, they call methods of keyspace.DB that lock one stripe at a time.
+//
+// They leave out the keys that the user may not see, and do so before they match a pattern. Otherwise the time that the
+// matching takes would tell about those names.
 
 func dbsize(c *Ctx) { c.Int(int64(c.DB.VisibleLen(c.W))) }
 
-func randomkey(c *Ctx) {
-	name, ok := c.DB.RandomKey(c.W, c.scratch[:0])
-	if !ok {
-		c.Null()
-		return
-	}
-	c.Bulk(name)
-}
-
 func keys(c *Ctx) {
 	pattern := c.Args[1]
-	all := string(pattern) == "*"
+	all, limited := string(pattern) == "*", !c.SeesAllKeys()
 	mark, n := c.Mark(), 0
 	c.DB.Each(c.W, func(e entry.Entry) bool {
 		name := e.Key()
+		if limited && !c.SeesKey(name) {
+			return true
+		}
 		if (!all && !glob.Match(pattern, name, false)) || c.DB.Expired(c.W, e) || c.W.Space().IsHidden(e) {
 			return true
 		}
@@ -43,8 +40,8 @@ func keys(c *Ctx) {
 // maxScanCount caps COUNT so that arithmetic on it cannot overflow.
 const maxScanCount = 1 << 40
 
-// scan implements SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]. It does not return expired keys, and it
-// deletes the expired keys that match the pattern.
+// scan implements SCAN cursor [MATCH pattern] [COUNT count] [TYPE type] [COMPLETE]. It does not return expired keys,
+// and it deletes the expired keys that match the pattern.
 func scan(c *Ctx) {
 	cursor, ok := c.scanCursor(1)
 	if !ok {
@@ -58,7 +55,7 @@ func scan(c *Ctx) {
 	if o.filter && c.Cfg.Sharded() {
 		slot = crc.PatternSlot(o.pattern)
 	}
-	keys := keyScan{c: c, o: o, mark: c.Mark()}
+	keys := keyScan{c: c, o: o, mark: c.Mark(), limited: !c.SeesAllKeys()}
 	count := min(o.count, maxScanCount)
 	if slot < 0 {
 		cursor = c.DB.Scan(c.W, cursor, count, keys.visit)
@@ -68,6 +65,11 @@ func scan(c *Ctx) {
 		if next == slot {
 			cursor = position<<14 | uint64(slot)
 		}
+	}
+	if o.complete && keys.withheld && (!o.filter || !c.User.SeesAllMatches(c.DB.Index, string(o.pattern))) {
+		// Whether a withheld key matches must play no part, or patterns could spell out its name.
+		c.refuseIncomplete(keys.mark)
+		return
 	}
 	c.scanReply(keys.mark, cursor, keys.n)
 	keys.expire()
@@ -79,6 +81,9 @@ type keyScan struct {
 	o       scanOptions
 	mark, n int // mark is the offset of the first key name in the reply, and n is the number of names written.
 	expired [][]byte
+
+	limited  bool // the user may not see all keys
+	withheld bool // the scan has met a key that the user may not see
 }
 
 func (k *keyScan) visit(e entry.Entry) {
@@ -86,6 +91,8 @@ func (k *keyScan) visit(e entry.Entry) {
 	name := e.Key()
 	typed := k.o.typeName != nil
 	switch {
+	case k.limited && !c.SeesKey(name):
+		k.withheld = true
 	case !k.o.matches(name), c.W.Space().IsHidden(e):
 	case c.DB.Expired(c.W, e):
 		k.expired = append(k.expired, bytes.Clone(name))

@@ -19,6 +19,7 @@ type scanOptions struct {
 	typeName  []byte // TYPE, for SCAN and CLUSTERSCAN; nil if not given
 	slot      int    // SLOT, for CLUSTERSCAN; -1 if not given
 	namesOnly bool   // NOVALUES for HSCAN, or NOSCORES for ZSCAN
+	complete  bool   // COMPLETE, for SCAN: fail rather than leave out keys that the user may not see
 }
 
 // matches reports whether name passes the MATCH filter.
@@ -45,6 +46,9 @@ func (c *Ctx) parseScanOptions(i int, withType bool) (o scanOptions, ok bool) {
 				c.Error("ERR NOSCORES option can only be used in ZSCAN")
 				return o, false
 			}
+			i--
+		case c.Is(i, "complete") && c.Row.Name == "scan":
+			o.complete = true
 			i--
 		case last:
 			c.Error(ErrSyntax)

@@ -263,15 +263,16 @@ func (c *Ctx) intField(name string, n int64) {
 	c.Int(n)
 }
 
-// replyLinks writes the fields sourceKey and rules of TS.INFO. It leaves out stale links. A link to a key that the user
-// may not read is always listed, so that the reply tells nothing about the state of that key.
+// replyLinks writes the fields sourceKey and rules of TS.INFO. It leaves out stale links, and links to keys whose names
+// the user may not see. A link to a key that it sees but may not read is always listed, so that the reply tells
+// nothing about the state of that key.
 func (c *Ctx) replyLinks(k keyspace.Key, s timeseries.Series) {
 	c.Status("sourceKey")
 	source, listed := s.Source()
 	if listed && c.MayUseKey(source, acl.Read) {
 		_, listed = c.sourceOf(k, s, c.peek)
 	}
-	if listed {
+	if listed && c.SeesKey(source) {
 		c.Bulk(source)
 	} else {
 		c.Null()
@@ -280,6 +281,9 @@ func (c *Ctx) replyLinks(k keyspace.Key, s timeseries.Series) {
 	mark, n := c.Mark(), 0
 	for i := range s.NumRules() {
 		rule := s.Rule(i)
+		if !c.SeesKey(rule.Destination()) {
+			continue
+		}
 		if _, ok := c.destinationOf(k, rule, c.peek); !ok && c.MayUseKey(rule.Destination(), acl.Read) {
 			continue
 		}

@@ -174,6 +174,22 @@ func (g *Generator) step(family string) Step {
 	return s
 }
 
+// Command returns a command line for any command, with keys that the restricted user may access.
+func (g *Generator) Command(s differential.Spec) []string {
+	s.Name = strings.ToLower(s.Name)
+	g.spec, g.client = s, Admin
+	if g.favored == nil {
+		g.favored = g.names
+	}
+	return append(strings.Split(strings.ToUpper(s.Name), "|"), g.arguments(s.Args)...)
+}
+
+// Fixtures returns steps that prepare a key which Command is likely to choose for s.
+func (g *Generator) Fixtures(s differential.Spec) []Step {
+	s.Name = strings.ToLower(s.Name)
+	return Fixture(familyOf(s), g.keyOf(familyOf(s)))
+}
+
 // mutateArguments repeats, drops or replaces arguments, regardless of the syntax.
 func (g *Generator) mutateArguments(args []string) []string {
 	if len(args) == 0 {

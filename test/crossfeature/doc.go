@@ -24,6 +24,11 @@
 //	VERMILION_SEED=random VERMILION_SCALE=10 go test -C test ./crossfeature    a long run with new seeds
 //	go test -C test ./crossfeature -run TestScripts -scripts FILE              replay a script from a report
 //
+// # Key names
+//
+// TestNoCommandNamesForeignKey sends every command that is not administrative as a user with one key prefix. No reply
+// and no later message may name a key outside that prefix.
+//
 // # Replay
 //
 // TestReplay checks that the effect of the log depends on nothing but the log. It pipelines every write command and

@@ -74,3 +74,23 @@ func TestReaderCopiesDeepPaths(t *testing.T) {
 		t.Errorf("the target has %s, want %s", got, want)
 	}
 }
+
+// SCAN leaves out the keys that a user may not access. The tool must not take the rest for the whole.
+func TestUserWithSomeKeys(t *testing.T) {
+	t.Parallel()
+	source, target := serve(t, oracle.Ours(t)).session(t), serve(t, oracle.Ours(t)).session(t)
+	from := source.asReader(t)
+	source.run(t, "MSET shop:1 v other:1 v; ACL SETUSER migrate resetkeys %R~shop:*")
+	r := start(t, "--scan", "--once", from, target.address())
+	r.awaitOutput("The result would be incomplete")
+	r.awaitExit(1)
+
+	target.run(t, "FLUSHALL")
+	start(t, "--scan", "--once", "--match", "shop:*", from, target.address()).awaitExit(0)
+	target.site[0].Client(t).Must(t, "RENAME", "shop:1", "other:2")
+
+	target.run(t, "ACL SETUSER migrate on >a-long-password ~shop:* ~redis-migrate* +@all")
+	r = start(t, "--scan", "--once", "--match", "shop:*", from, readerLogin+target.address())
+	r.awaitOutput("the target has keys")
+	r.awaitExit(1)
+}

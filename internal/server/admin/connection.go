@@ -183,6 +183,7 @@ func login(s *engine.Session, c *command.Ctx, user string, password []byte) bool
 	s.Auth.Authenticated = true
 	s.Auth.Peer = u == acl.ClusterNode
 	c.User = u
+	tracking.UserChanged(s)
 	s.AuditLogin(c, user, true)
 	return true
 }

@@ -75,8 +75,15 @@ func (ts *topics) deliver(kind channels.Kind, channel, payload []byte) (receiver
 // subscribers. The RESP3 form differs only in its first byte.
 func (ts *topics) fanOut(t *topic, channel, payload []byte) {
 	ts.message = resp.AppendBulk(resp.AppendBulk(ts.message, channel), payload)
+	var key eventKey
+	if t.kind != channels.ShardChannel {
+		key = keyOfEvent(channel, payload)
+	}
 	for _, sub := range t.members {
 		s := sub.subscriber
+		if key.isHiddenFrom(s.User) {
+			continue
+		}
 		if s.Via() == engine.SentinelPort && !channels.IsGroupEvent(channel) { // the message may not have committed
 			continue
 		}

@@ -414,8 +414,10 @@ func (b *Broker) listChannels(s *engine.Session, c *command.Ctx, kind channels.K
 	}
 	n, mark := 0, c.Mark()
 	b.Pubsub.Each(kind, pattern, func(name string) {
-		c.BulkString(name)
-		n++
+		if !keyOfEvent([]byte(name), nil).isHiddenFrom(c.User) {
+			c.BulkString(name)
+			n++
+		}
 	})
 	c.SetArray(mark, n)
 }

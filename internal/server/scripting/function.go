@@ -245,8 +245,12 @@ func (g *Scripting) functionStats(c *command.Ctx) {
 		c.BulkString("name")
 		c.BulkString(r.name)
 		c.BulkString("command")
-		c.Array(len(r.command))
-		for _, a := range r.command {
+		shown := r.command
+		if c.User != nil && c.User != r.s.User && !c.User.SeesAllKeys(r.s.DB.Index) {
+			shown = shown[:2] // the keys follow the function's name, and the other arguments may name keys too
+		}
+		c.Array(len(shown))
+		for _, a := range shown {
 			c.Bulk(a)
 		}
 		c.BulkString("duration_ms")

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"vermilion/internal/acl"
 	"vermilion/internal/server/engine"
 )
 
@@ -31,10 +32,22 @@ type prefix struct {
 // elements of prefix.members and trackingMode.prefixes.
 const prefixBytes = 120
 
-// pendingKeys holds the keys changed in the current event loop iteration, grouped by prefix. Each key maps to the
-// session that changed it last, or to nil if no tracking session's command made the change. There is one pendingKeys
-// for each event loop and one for the cron.
-type pendingKeys map[*prefix]map[string]*tracker
+// pendingKeys holds the keys changed in the current event loop iteration, grouped by prefix. There is one
+// pendingKeys for each event loop and one for the cron.
+type pendingKeys map[*prefix]map[string]change
+
+// change describes what has happened to the keys with one name.
+type change struct {
+	writer   *tracker // the session that made the last change, or nil if that was no tracking session's command
+	db       int      // the database of the first change
+	otherDBs []int
+}
+
+// isSeenBy reports whether the user may see one of the changed keys.
+func (c change) isSeenBy(u *acl.User, name string) bool {
+	sees := func(db int) bool { return u.SeesKey(db, []byte(name)) }
+	return sees(c.db) || slices.ContainsFunc(c.otherDBs, sees)
+}
 
 func byLength(l prefixLength, bytes int) int { return cmp.Compare(l.bytes, bytes) }
 
@@ -79,7 +92,7 @@ func (ps *prefixSet) remove(name string, t *tracker) {
 
 // recordChange adds a changed key to batch under each matching prefix. writer is the session that changed the key, or
 // nil. It is recorded because a NOLOOP session must not be notified of its own changes.
-func (ps *prefixSet) recordChange(batch pendingKeys, key []byte, writer *tracker) {
+func (ps *prefixSet) recordChange(batch pendingKeys, db int, key []byte, writer *tracker) {
 	ps.mu.RLock()
 	defer ps.mu.RUnlock()
 	for _, l := range ps.lengths {
@@ -91,9 +104,16 @@ func (ps *prefixSet) recordChange(batch pendingKeys, key []byte, writer *tracker
 			continue
 		}
 		if batch[p] == nil {
-			batch[p] = map[string]*tracker{}
+			batch[p] = map[string]change{}
 		}
-		batch[p][string(key)] = writer
+		c, ok := batch[p][string(key)]
+		if !ok {
+			c.db = db
+		} else if db != c.db && !slices.Contains(c.otherDBs, db) {
+			c.otherDBs = append(c.otherDBs, db)
+		}
+		c.writer = writer
+		batch[p][string(key)] = c
 	}
 }
 
@@ -113,8 +133,8 @@ func (k *Tracking) flushBroadcasts(l *engine.Loop) {
 	}
 }
 
-// broadcast sends the changed keys of each prefix to its clients and clears batch. l is the calling event loop, which
-// must hold the gate; it is nil for the cron.
+// broadcast sends the changed keys of each prefix to its clients and clears batch. The caller must hold the gate. l
+// is the calling event loop, or nil for the cron.
 func (k *Tracking) broadcast(l *engine.Loop, batch pendingKeys) {
 	for _, p := range slices.SortedFunc(maps.Keys(batch), func(a, b *prefix) int {
 		return cmp.Compare(a.name, b.name)
@@ -123,11 +143,14 @@ func (k *Tracking) broadcast(l *engine.Loop, batch pendingKeys) {
 		names := slices.Sorted(maps.Keys(changed))
 		all := appendNames(nil, names)
 		for _, t := range k.Prefixes.membersOf(p) {
-			m := t.mode.Load()
+			m, user := t.mode.Load(), t.user.Load()
 			switch {
 			case m == nil: // tracking was just turned off
-			case m.noloop:
-				others := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return changed[name] == t })
+			case m.noloop || !user.Unrestricted():
+				others := slices.DeleteFunc(slices.Clone(names), func(name string) bool {
+					c := changed[name]
+					return (m.noloop && c.writer == t) || !c.isSeenBy(user, name)
+				})
 				if len(others) != 0 {
 					k.invalidate(l, t, m, appendNames(nil, others))
 				}

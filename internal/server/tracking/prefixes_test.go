@@ -30,10 +30,10 @@ func TestPrefixSetModel(t *testing.T) {
 			}
 			key := rapid.StringMatching("[ab]{0,4}").Draw(t, "key")
 			batch := pendingKeys{}
-			set.recordChange(batch, []byte(key), by)
+			set.recordChange(batch, 0, []byte(key), by)
 			got := map[string][]*tracker{}
 			for p, changed := range batch {
-				if who, ok := changed[key]; !ok || who != by || len(changed) != 1 {
+				if who, ok := changed[key]; !ok || who.writer != by || len(changed) != 1 {
 					t.Fatalf("%q: %v", key, changed)
 				}
 				got[p.name] = set.membersOf(p)

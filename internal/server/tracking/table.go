@@ -179,7 +179,7 @@ func singleKeyArray(key []byte) []byte {
 }
 
 // Changed implements keyspace.Listener.
-func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.Key, byCommand bool) {
+func (k *Tracking) Changed(w *keyspace.Worker, db *keyspace.DB, changed keyspace.Key, byCommand bool) {
 	key := changed.Name
 	if k.Clients.Load() == 0 && k.Table.Keys.Load() == 0 {
 		return
@@ -195,9 +195,9 @@ func (k *Tracking) Changed(w *keyspace.Worker, _ *keyspace.DB, changed keyspace.
 			pending = k.loops[l.Index].changed
 		}
 		if byCommand {
-			k.Prefixes.recordChange(pending, key, writer)
+			k.Prefixes.recordChange(pending, db.Index, key, writer)
 		} else {
-			k.Prefixes.recordChange(pending, key, nil)
+			k.Prefixes.recordChange(pending, db.Index, key, nil)
 		}
 	}
 	k.Table.take(key, func(r readers) { k.invalidateReaders(l, key, r, writer) })

@@ -8,6 +8,7 @@ import (
 	"time"
 	"unsafe"
 
+	"vermilion/internal/acl"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -64,14 +65,12 @@ func New(e *engine.Engine) *Tracking {
 // TrackingCron broadcasts the keys that the cron has expired or evicted, and shrinks the tracking table if it exceeds
 // its limit. The number of evictions per run grows with each run that leaves the table too large.
 func (k *Tracking) TrackingCron(w *keyspace.Worker, _ time.Time) {
-	if len(k.pending) != 0 {
-		k.broadcast(nil, k.pending)
-	}
-	if k.Table.Keys.Load() == 0 {
+	if len(k.pending) == 0 && k.Table.Keys.Load() == 0 {
 		return
 	}
 	w.Enter()
 	defer w.Leave()
+	k.broadcast(nil, k.pending)
 	if k.limitTracking(nil, k.engine.Cfg.TrackingTableMaxKeys, k.cronMaxEvictions) {
 		k.cronMaxEvictions = baseMaxEvictions
 	} else {
@@ -93,6 +92,7 @@ type tracker struct {
 	tracking *Tracking
 	loop     *engine.Loop
 	mode     atomic.Pointer[trackingMode] // nil if tracking is off
+	user     atomic.Pointer[acl.User]     // the session's user, for broadcasts from other threads
 	broken   atomic.Bool                  // the redirection target was found to be closed when an invalidation was sent
 	closed   atomic.Bool                  // the session is closed
 
@@ -121,6 +121,13 @@ func (k *Tracking) asTracker(s *engine.Session) *tracker {
 	t := &tracker{id: s.ID, tracking: k, loop: s.Loop, s: s}
 	s.Roles.Tracking = t
 	return t
+}
+
+// UserChanged must be called when a session has logged in.
+func UserChanged(s *engine.Session) {
+	if t, ok := s.Roles.Tracking.(*tracker); ok {
+		t.user.Store(s.User)
+	}
 }
 
 // Redirection implements engine.TrackingClient.
@@ -267,6 +274,7 @@ func overlapError(name, which, other string) string {
 // start enables tracking in mode m, which must have no conflict. The gate must be held exclusively.
 func (t *tracker) start(m *trackingMode) {
 	shared := t.tracking
+	t.user.Store(t.s.User)
 	old := t.mode.Load()
 	if old == nil {
 		shared.Clients.Add(1)

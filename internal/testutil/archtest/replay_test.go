@@ -15,7 +15,7 @@ var localState = regexp.MustCompile(`(^|\.)(W\.(Now|NowMicros|Rng)|Space\(\)\.No
 var harmlessState = []struct{ file, expression string }{
 	{`replay`, `.`}, // its functions hide the state from replayed commands
 	// Random numbers, in reads and in SPOP, which is propagated as SREM:
-	{`set_random|hash_scan|zset_random|vectorset|ctx`, `W\.Rng`},
+	{`key_random|set_random|hash_scan|zset_random|vectorset|ctx`, `W\.Rng`},
 	// Encodings, which no propagated command can observe:
 	{`.*`, `Cfg\.(\w+Max(Listpack|Intset)\w+|StreamNodeMax\w+|Array\w+|Rdbcompression|ListCompressDepth)`},
 	// Settings that do not affect the data:

@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/base/words"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/progress"
+	"vermilion/internal/tools/remote"
 )
 
 // scanner iterates over the keyspace with SCAN.
@@ -20,21 +21,22 @@ type scanner struct {
 	cursor string
 	steps  int
 	seen   int64 // number of keys returned so far
+	// complete is for statistics, which would be wrong without some keys. It is nil for a list of the user's keys.
+	complete *remote.CompleteScan
 }
 
 func (c *CLI) newScanner() *scanner {
 	c.cancelOnInterrupt()
-	return &scanner{cli: c, cursor: strconv.FormatUint(c.opt.Cursor, 10)}
+	return &scanner{cli: c, cursor: strconv.FormatUint(c.opt.Cursor, 10), complete: new(remote.CompleteScan)}
 }
 
 // next sends one SCAN and returns its keys.
 func (s *scanner) next() ([]resp.Value, error) {
-	args := []string{"SCAN", s.cursor}
+	var options []string
 	if s.cli.opt.HasPattern {
-		args = append(args, "MATCH", s.cli.opt.Pattern)
+		options = append(options, "MATCH", s.cli.opt.Pattern)
 	}
-	args = append(args, "COUNT", strconv.Itoa(s.cli.opt.Count))
-	v, err := s.cli.conn.do(args...)
+	v, err := s.step(append(options, "COUNT", strconv.Itoa(s.cli.opt.Count)))
 	switch {
 	case err != nil:
 		return nil, fail("\nI/O error\n")
@@ -50,6 +52,13 @@ func (s *scanner) next() ([]resp.Value, error) {
 	s.seen += int64(len(v.Elems[1].Elems))
 	s.cli.bar.Set(s.seen)
 	return v.Elems[1].Elems, nil
+}
+
+func (s *scanner) step(options []string) (resp.Value, error) {
+	if s.complete == nil {
+		return s.cli.conn.do(append([]string{"SCAN", s.cursor}, options...)...)
+	}
+	return s.complete.Step(s.cli.conn.do, s.cursor, options...)
 }
 
 // more reports whether the scan should continue. If -i is set, it sleeps for that interval after every n SCAN commands.
@@ -84,7 +93,9 @@ func (c *CLI) scanMode() error {
 		size, _ := c.dbSize() // ignore the error, because an ACL may allow SCAN but not DBSIZE
 		c.showProgress(size)
 	}
-	for s := c.newScanner(); ; {
+	s := c.newScanner()
+	s.complete = nil
+	for {
 		keys, err := s.next()
 		if err != nil {
 			return err

@@ -5,7 +5,9 @@ import (
 	"strconv"
 
 	"vermilion/internal/base/crc"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/clustermanager/plan"
+	"vermilion/internal/tools/remote"
 )
 
 // importKeys implements the import subcommand, which migrates the keys of a standalone server into the cluster.
@@ -62,8 +64,10 @@ func (m *Manager) importFrom(source *plan.Node) error {
 	if m.Replace {
 		options = append(options, "REPLACE")
 	}
+	do := func(args ...string) (resp.Value, error) { return m.do(source, args...) }
+	var scan remote.CompleteScan
 	for cursor := "0"; ; {
-		page, err := m.do(source, "SCAN", cursor, "COUNT", "1000")
+		page, err := scan.Step(do, cursor, "COUNT", "1000")
 		if err != nil {
 			return err
 		}

@@ -108,19 +108,21 @@ func (c *client) scanMaster(host string, db int, pattern string, fn func(keys []
 	if pattern != "" {
 		options = append(options, "MATCH", pattern)
 	}
-	for cursor, process := "0", ""; ; {
-		req := c.command("", append([]string{"SCAN", cursor}, options...)...)
+	do := func(args ...string) (resp.Value, error) {
+		req := c.command("", args...)
 		if c.isCluster() {
 			req.host = host
 		}
-		if err := c.do(db, req); err != nil {
+		v, err := c.runRequest(db, req)
+		host = cmp.Or(req.host, c.host) // a failover may have changed it
+		return v, err
+	}
+	var scan remote.CompleteScan
+	for cursor, process := "0", ""; ; {
+		v, err := scan.Step(do, cursor, options...)
+		if err != nil {
 			return err
 		}
-		v := req.replies[0]
-		if v.IsError() {
-			return remote.ReplyError(v.Str)
-		}
-		host = cmp.Or(req.host, c.host) // a failover may have changed it
 		current := c.runIDs[host]
 		if cursor != "0" && current != process {
 			cursor = "0"

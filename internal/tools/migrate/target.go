@@ -132,7 +132,7 @@ func (m *migration) nonEmptyDBs(to *client) (nonEmpty []int, err error) {
 			}
 			return nil
 		})
-		if errors.Is(err, errFound) {
+		if errors.Is(err, errFound) || remote.IsIncomplete(err) {
 			nonEmpty = append(nonEmpty, db)
 		} else if err != nil {
 			return nil, err

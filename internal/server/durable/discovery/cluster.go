@@ -145,16 +145,16 @@ func getKeysInSlot(s *engine.Session, c *command.Ctx) {
 		c.Error("ERR Invalid slot or number of keys")
 		return
 	}
-	mark, n := c.Mark(), 0
-	eachInSlot(c, int(slot), func(name []byte) bool {
-		if int64(n) == limit {
-			return false
-		}
-		c.Bulk(name)
-		n++
-		return true
+	c.ReplyWithAllNames(func(add func(name []byte)) {
+		eachInSlot(c, int(slot), func(name []byte) bool {
+			if limit == 0 {
+				return false
+			}
+			add(name)
+			limit--
+			return true
+		})
 	})
-	c.SetArray(mark, n)
 }
 
 // mayReadKeys replies with an error if the data of a follower is incomplete or uncommitted.

@@ -212,8 +212,9 @@ func getKeysInSlot(c *command.Ctx) {
 	c.W.LockSlot(int(slot))
 	defer c.W.Unlock()
 	n := int(min(limit, int64(c.DB.VisibleSlotLen(int(slot)))))
-	c.Array(n)
-	c.DB.EachInSlot(c.W, int(slot), n, func(e entry.Entry) { c.Bulk(e.Key()) })
+	c.ReplyWithAllNames(func(add func(name []byte)) {
+		c.DB.EachInSlot(c.W, int(slot), n, func(e entry.Entry) { add(e.Key()) })
+	})
 }
 
 func (m *Node) failover(c *command.Ctx) {

@@ -96,6 +96,7 @@ async function preview(output, ctx, { pattern, type }, changed) {
 			...examples.map((key) => h('li', h('code', displayName(key)))),
 			found > examples.length && h('li', '…'),
 		),
+		h('p.muted', 'Keys that your user may not access are left out.'),
 		remove
 			? h('p.muted', 'Keys are deleted in batches. Matching keys written in the meantime may be deleted too.')
 			: '',
