@@ -20,7 +20,8 @@ var exampleRules = regexp.MustCompile(
 // serviceUsers are the examples for the project's own programs, which name the administrative commands that they need.
 var serviceUsers = []string{"backup", "migrate", "replica", "sentinel"}
 
-// FT._LIST is in @admin but not in @dangerous, and @write and @connection have commands of @admin too.
+// FT._LIST is in @admin but not in @dangerous, and @write and @connection have commands of @admin too. Neither
+// category has the commands that change functions, scripts and dictionaries.
 func TestExampleUsersCannotAdminister(t *testing.T) {
 	root := os.DirFS("../..")
 	found := 0
@@ -35,7 +36,7 @@ func TestExampleUsersCannotAdminister(t *testing.T) {
 				continue
 			}
 			found++
-			if allowed := adminCommands(match[2]); allowed != nil {
+			if allowed := allowedCommands(match[2], affectsOthers); allowed != nil {
 				t.Errorf("%s: %q allows %v", file, match[0], allowed)
 			}
 		}
@@ -47,7 +48,7 @@ func TestExampleUsersCannotAdminister(t *testing.T) {
 
 // Redis's documentation recommends this rule for applications, so operators use it whatever our examples say.
 func TestUsualRuleCannotAdminister(t *testing.T) {
-	if allowed := adminCommands("+@all -@dangerous"); !slices.Equal(allowed, []string{"ft._list"}) {
+	if allowed := allowedCommands("+@all -@dangerous", isAdmin); !slices.Equal(allowed, []string{"FT._LIST"}) {
 		t.Errorf("it allows %v, want only FT._LIST, which changes nothing", allowed)
 	}
 }
@@ -70,15 +71,26 @@ func exampleFiles(t *testing.T, root fs.FS) []string {
 	return files
 }
 
-// adminCommands returns the commands in @admin that some rules allow.
-func adminCommands(rules string) (names []string) {
+func isAdmin(row *cmdtable.Row) bool { return row.Cats&cmdtable.CatAdmin != 0 }
+
+// affectsOthers reports whether a command can change what users share, whatever the key patterns of its caller. The
+// commands for indexes cannot, because they require access to the indexed keys.
+func affectsOthers(row *cmdtable.Row) bool {
+	isForIndex := row.Cats&cmdtable.CatSearch != 0 && !strings.HasPrefix(row.Name, "ft.dict")
+	writesWithoutKeys := row.Flags&cmdtable.Write != 0 && len(row.Keys) == 0
+	return isAdmin(row) || (writesWithoutKeys && !isForIndex) ||
+		slices.Contains([]string{"function|kill", "script|debug", "script|flush", "script|kill"}, row.FullName())
+}
+
+// allowedCommands returns the commands of a kind that some rules allow.
+func allowedCommands(rules string, isOfKind func(*cmdtable.Row) bool) (names []string) {
 	users := NewUsers(cmdtable.ServerTable(), true)
 	for word := range strings.FieldsSeq("off " + rules) {
 		_ = users.Set("example", []string{strings.Trim(word, "'();")}) // placeholders and prose are no rules
 	}
-	for row := range Commands(cmdtable.ServerTable(), cmdtable.CatAdmin) {
-		if users.Get("example").selectors[0].commands.has(row.ID) {
-			names = append(names, row.Name)
+	for row := range rows(cmdtable.ServerTable()) {
+		if isOfKind(row) && users.Get("example").selectors[0].commands.has(row.ID) {
+			names = append(names, row.FullName())
 		}
 	}
 	return names

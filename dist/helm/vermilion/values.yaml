@@ -84,7 +84,7 @@ auth:
   # Further users. The password is the key passwordKey (by default, the user's name) of existingSecret, or else it is
   # given here or generated.
   #   shop:
-  #     permissions: "~shop:* &shop:* +@all -@admin -@dangerous"
+  #     permissions: "~shop:* &shop:* +@all -@admin -@dangerous -function -script +script|load +script|exists -ft.dictadd -ft.dictdel"
   #     password: ""
   #     passwordKey: ""
   aclUsers: {}

@@ -2,7 +2,7 @@
 
 import { dialog, field, h } from '../../ui.js';
 
-const example = '~cache:* &news:* +@read +@write -@admin';
+const example = '~cache:* &news:* +@read +@write -@admin -@dangerous -function';
 
 // editUser shows the dialog for user, or for a new user if that is undefined, and passes the form's values to save. If
 // save throws, the dialog returns with the error and the same input.
