@@ -219,8 +219,8 @@ func (k *Tracking) invalidateReaders(l *engine.Loop, key []byte, r readers, writ
 	})
 }
 
-// Swapped implements keyspace.Listener. As in Redis, SWAPDB sends no invalidations.
-func (k *Tracking) Swapped(*keyspace.Worker, *keyspace.DB, *keyspace.DB) {}
+// Swapped implements keyspace.Listener. Any cached value may now be wrong, as after a flush.
+func (k *Tracking) Swapped(w *keyspace.Worker, _, _ *keyspace.DB) { k.Flushed(w, nil) }
 
 // Loaded implements keyspace.Listener. It does nothing, because loading a dataset starts with a flush, which has
 // already invalidated all keys.

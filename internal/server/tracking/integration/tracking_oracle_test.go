@@ -42,7 +42,7 @@ var trackingScenes = map[string]string{
 	"flush": `
 		a: CLIENT TRACKING on; SET k 1; GET k
 		b: CLIENT TRACKING on REDIRECT $a
-		w: FLUSHDB; FLUSHALL; FLUSHALL ASYNC; INFO nothing; SWAPDB 0 1; FLUSHDB
+		w: FLUSHDB; FLUSHALL; FLUSHALL ASYNC; INFO nothing; FLUSHDB
 		a: GET k; MULTI; FLUSHDB; EXEC; PING; MULTI; SET k 1; GET k; SET k 2; FLUSHDB; FLUSHALL; PING; EXEC; PING`,
 	"transactions": `
 		a: CLIENT TRACKING on; MULTI; GET k; GET j; EXEC; MULTI; SET k 1; SET j 1; GET k; SET k 2; EXEC; PING

@@ -283,3 +283,18 @@ func TestTrackingMemory(t *testing.T) {
 		t.Errorf("tot-mem is %d with a prefix of 5000 bytes, %d without", n, plain)
 	}
 }
+
+// SWAPDB changes the value of every key in both databases.
+func TestSwapDBInvalidatesCaches(t *testing.T) {
+	ts := servertest.Start(t, 1)
+	writer := ts.Dial()
+	for _, mode := range []string{"", "BCAST"} {
+		c := dialCaching(ts, mode)
+		c.cache["k"] = c.Do("GET", "k").Str
+		writer.Want("SWAPDB 0 1", "OK")
+		c.Do("PING")
+		if len(c.cache) != 0 {
+			t.Errorf("mode %q: the key is still cached", mode)
+		}
+	}
+}
