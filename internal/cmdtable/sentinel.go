@@ -15,7 +15,7 @@ var sentinelRows = []*Row{
 	{Name: "sentinel|debug", Arity: -2, Syntax: "[data: parameter value]...",
 		Flags: Admin | Sentinel | OnlySentinel,
 		Since: "7.0.0", Summary: "Read or change the timings of this Sentinel", Complexity: "O(N), N settings"},
-	{Name: "sentinel|failover", Arity: -3, Syntax: "master-name [COORDINATED@9.0.0]",
+	{Name: "sentinel|failover", Arity: -3, Syntax: "master-name [mode: COORDINATED@9.0.0 | FORCE]",
 		Flags: Admin | Sentinel | OnlySentinel | Discovery,
 		Since: "2.8.4", Summary: "Replace a master by one of its replicas", Complexity: "O(N), N replicas",
 		History: []Change{{"9.0.0", "Option `COORDINATED`, as in Valkey"}}},

@@ -34,6 +34,9 @@ func (m *master) prefers(a, b *instance) bool {
 	if a.report.isFormerMaster() != b.report.isFormerMaster() {
 		return b.report.isFormerMaster()
 	}
+	if m.failover.coordinated && a.report.linkUp != b.report.linkUp { // only a connected replica can catch up
+		return a.report.linkUp
+	}
 	byPriority := cmp.Compare(uint(a.report.priority-1), uint(b.report.priority-1)) // 0 comes last
 	byOffset := cmp.Compare(b.report.offset, a.report.offset)
 	order := cmp.Or(byPriority, byOffset)
@@ -57,6 +60,9 @@ func (s *Sentinel) refusal(r *instance) string {
 	return cmp.Or(s.whyUnavailable(r), s.whyUnfit(r))
 }
 
+// maxSilence returns the time in ms after which a failover no longer counts on a server.
+func (s *Sentinel) maxSilence() int64 { return 5 * s.timing[pingPeriod] }
+
 // whyUnavailable returns the reason against a replica that holds even in a forced failover, or "".
 func (s *Sentinel) whyUnavailable(r *instance) string {
 	maxInfoAge := 3 * s.timing[infoPeriod]
@@ -64,7 +70,7 @@ func (s *Sentinel) whyUnavailable(r *instance) string {
 		maxInfoAge = 5 * s.timing[pingPeriod]
 	}
 	switch {
-	case r.down || r.link.broken || s.now-r.link.lastAvailable > 5*s.timing[pingPeriod]:
+	case r.down || r.link.broken || s.now-r.link.lastAvailable > s.maxSilence():
 		return "it does not answer"
 	case s.now-r.infoAt > maxInfoAge:
 		return "it has not answered INFO recently"

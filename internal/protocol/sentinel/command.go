@@ -186,13 +186,15 @@ func resetMasters(s *Sentinel, c *Call) {
 	c.Int(n)
 }
 
-// failOver implements SENTINEL FAILOVER name [COORDINATED].
+// failOver implements SENTINEL FAILOVER name [COORDINATED | FORCE]. Only COORDINATED needs an election.
+// Only FORCE replaces a working master without its help.
 func failOver(s *Sentinel, c *Call, m *master) {
-	coordinated := len(c.Args) > 3
+	coordinated := len(c.Args) > 3 && equalFold(c.Args[3], "coordinated")
+	force := len(c.Args) > 3 && equalFold(c.Args[3], "force")
 	switch {
 	case len(c.Args) > 4:
 		c.Error("ERR wrong number of arguments for 'sentinel|failover' command")
-	case coordinated && !equalFold(c.Args[3], "coordinated"):
+	case len(c.Args) > 3 && !coordinated && !force:
 		c.Error("ERR Unknown failover option specified")
 	case coordinated && m.report.failover == "":
 		c.Error("NOGOODPRIMARY Primary does not support FAILOVER command")
@@ -204,7 +206,10 @@ func failOver(s *Sentinel, c *Call, m *master) {
 	default:
 		s.env.Log(logfile.Notice, "Executing user requested FAILOVER of '"+m.name+"'")
 		s.startFailover(m)
-		m.failover.coordinated, m.failover.forced = coordinated, !coordinated
+		m.failover.forced = !coordinated
+		if coordinated || (!force && !m.down) {
+			s.beginCoordinating(m)
+		}
 		c.OK()
 	}
 }

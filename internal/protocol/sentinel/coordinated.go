@@ -1,7 +1,9 @@
 package sentinel
 
 import (
+	"slices"
 	"strconv"
+	"strings"
 
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/net/resp"
@@ -14,36 +16,65 @@ import (
 //
 // The master pauses writes, waits until the replica has caught up, and swaps roles with it. The Sentinel then
 // disconnects the clients, which discover the new master. No client loses a write or gets an error reply.
+//
+// A master that lacks these commands, or denies them to the Sentinel's user, is demoted instead; see demotion.go.
 
-// minSwitchoverTime is the minimum time in ms that the master is given to switch roles. If less than that remains of
-// failover-timeout, the failover is aborted.
-const minSwitchoverTime = 1000
+// cancelTime is how long the two servers may take to report their roles after FAILOVER ABORT, in ms.
+const cancelTime = 1000
 
-// awaitingSwitchover reports whether the master has been sent FAILOVER and has not yet switched roles.
+// isCoordinating reports whether a coordinated failover has begun, and the replica is not a master yet.
+func (m *master) isCoordinating() bool {
+	return m.failover.coordinated && m.failover.state <= waitPromotion
+}
+
+// beginCoordinating makes the failover that has just started a coordinated one.
+func (s *Sentinel) beginCoordinating(m *master) {
+	m.failover.coordinated = true
+	if m.link.pendingCommands() != 0 { // a hello that waits for the end of CLIENT PAUSE holds up all that follows
+		s.disconnectCommands(m.link)
+	}
+}
+
+// awaitingSwitchover reports whether the master has been asked to hand over, and the replica is not a master yet.
 func (m *master) awaitingSwitchover() bool {
 	return m.failover.coordinated && m.failover.state == waitPromotion
 }
 
-// requestSwitchover sends the FAILOVER transaction to the master.
+// requestSwitchover sends the FAILOVER transaction to the master. It first waits for a new INFO, because a master that
+// hangs would execute the transaction when it has long been replaced.
 func (s *Sentinel) requestSwitchover(m *master) {
-	left := m.failoverTimeout - (s.now - m.failover.since)
-	if left < minSwitchoverTime {
+	if s.now-m.failover.since > s.maxSilence()+m.failoverTimeout {
 		s.abort(m, "-failover-abort-master-timeout")
 		return
 	}
-	if m.link.broken {
+	if m.link.broken || m.infoAt < m.failover.since {
 		return
 	}
 	i := &m.instance
 	c := m.link.commands
 	p := m.failover.promoted
-	ms := strconv.FormatInt(left, 10)
+	host, isOnline := s.onlineHost(p)
+	if !isOnline {
+		s.refuseSwitchover(m, p.name+" is not one of its synchronized replicas")
+		return
+	}
+	ms := strconv.FormatInt(m.failoverTimeout, 10)
 	s.send(i, c, nil, "MULTI")
 	s.send(i, c, nil, "CLIENT", "PAUSE", ms, "WRITE")
-	s.send(i, c, nil, "FAILOVER", "TO", s.announcedHost(p.addr), strconv.Itoa(p.addr.Port), "TIMEOUT", ms)
+	s.send(i, c, nil, "FAILOVER", "TO", host, strconv.Itoa(p.addr.Port), "TIMEOUT", ms)
 	s.send(i, c, func(v resp.Value) { s.handleSwitchoverReply(m, v) }, "EXEC")
 	s.instanceEvent(logfile.Notice, "+failover-state-wait-promotion", p)
 	s.setFailoverState(m, waitPromotion)
+}
+
+// onlineHost returns the name by which the master knows a replica. ok is false unless the replica gets its stream.
+func (s *Sentinel) onlineHost(r *instance) (host string, ok bool) {
+	list := r.master.report.replicas
+	i := slices.IndexFunc(list, func(l listedReplica) bool { return l.online && s.matchesAddr(r.addr, l.host, l.port) })
+	if i < 0 {
+		return "", false
+	}
+	return list[i].host, true
 }
 
 // handleSwitchoverReply handles the master's reply to the FAILOVER transaction.
@@ -51,10 +82,14 @@ func (s *Sentinel) handleSwitchoverReply(m *master, v resp.Value) {
 	if !m.awaitingSwitchover() {
 		return
 	}
+	if v.IsError() && strings.HasPrefix(v.Str, "EXECABORT") {
+		s.demote(m)
+		return
+	}
 	for _, e := range append(v.Elems, v) {
 		if e.IsError() {
-			s.env.Log(logfile.Warning, "The master '"+m.name+"' refuses to hand over: "+e.Str)
-			s.abortSwitchover(m)
+			s.send(&m.instance, m.link.commands, nil, "CLIENT", "UNPAUSE")
+			s.refuseSwitchover(m, e.Str)
 			return
 		}
 	}
@@ -64,16 +99,17 @@ func (s *Sentinel) handleSwitchoverReply(m *master, v resp.Value) {
 // checkSwitchover ends a coordinated failover if the master's INFO shows that the master has aborted it.
 func (s *Sentinel) checkSwitchover(m *master) {
 	if m.awaitingSwitchover() && m.failover.accepted && m.role == masterKind && m.report.failover == noSwitchover {
-		s.abortSwitchover(m)
+		s.send(&m.instance, m.link.commands, nil, "CLIENT", "UNPAUSE")
+		s.refuseSwitchover(m, "it has aborted FAILOVER")
 	}
 }
 
-// abortSwitchover ends a coordinated failover that the master has refused or aborted. The master accepts writes again,
-// and a new failover may start without the usual delay.
-func (s *Sentinel) abortSwitchover(m *master) {
-	s.send(&m.instance, m.link.commands, nil, "CLIENT", "UNPAUSE")
-	s.abort(m, "-failover-abort-master-refused")
-	m.failover.startedAt = 0
+// refuseSwitchover ends a coordinated failover that has left the roles as they were. A new failover may start without
+// the usual delay.
+func (s *Sentinel) refuseSwitchover(m *master, reason string) {
+	s.env.Log(logfile.Warning, "The master '"+m.name+"' cannot hand over: "+reason+". SENTINEL FAILOVER "+m.name+
+		" FORCE replaces it regardless, and loses writes.")
+	s.abortWithoutDelay(m, "-failover-abort-master-refused")
 }
 
 // cancelSwitchover sends FAILOVER ABORT to a master that has not switched roles in time. The master's own timeout
@@ -92,12 +128,29 @@ func (s *Sentinel) cancelSwitchover(m *master) {
 	}
 }
 
-// fallBackFromCoordinated turns a coordinated failover into an ordinary one if the master has failed.
+// fallBackFromCoordinated turns a coordinated failover into an ordinary one if the master cannot take part.
 func (s *Sentinel) fallBackFromCoordinated(m *master) {
-	if f := &m.failover; f.coordinated && m.objectivelyDown && (f.state == sendPromotion || f.state == waitPromotion) {
+	f := &m.failover
+	if !f.coordinated || (f.state != sendPromotion && f.state != waitPromotion) {
+		return
+	}
+	failed := m.objectivelyDown
+	if f.forced { // no other Sentinel has to agree
+		failed = m.down || (f.state == sendPromotion && s.isOutOfService(m))
+	}
+	if failed {
+		s.env.Log(logfile.Warning, "The master '"+m.name+"' is out of service, and is replaced without its help.")
 		f.coordinated, f.accepted = false, false
 		s.setFailoverState(m, sendPromotion)
 	}
+}
+
+// isOutOfService reports whether a master that is not yet marked down is silent, or says that it accepts no writes.
+func (s *Sentinel) isOutOfService(m *master) bool {
+	if m.infoAt >= m.failover.since {
+		return m.role != masterKind || m.report.loading
+	}
+	return s.now-m.link.lastPong > s.maxSilence()
 }
 
 // disconnectClients is called for a server whose role has changed. It tells the server to rewrite its configuration

@@ -17,7 +17,8 @@ type failover struct {
 	forced    bool      // started by SENTINEL FAILOVER, so it needs no votes
 	promoted  *instance // the replica selected for promotion, or nil
 
-	coordinated bool // SENTINEL FAILOVER ... COORDINATED, see coordinated.go
+	coordinated bool // the master takes part; see coordinated.go
+	demoted     bool // the master was sent SLAVEOF; see demotion.go
 	abortSent   bool // the master was sent FAILOVER ABORT
 	accepted    bool // the master has accepted the FAILOVER command
 
@@ -102,6 +103,7 @@ func (s *Sentinel) startFailover(m *master) {
 // abort ends a failover before the selected replica has been promoted.
 func (s *Sentinel) abort(m *master, event string) {
 	s.instanceEvent(logfile.Warning, event, &m.instance)
+	s.endDemotion(m, Addr{})
 	if p := m.failover.promoted; p != nil {
 		p.promoted, m.failover.promoted = false, nil
 	}
@@ -133,7 +135,11 @@ func (s *Sentinel) advanceFailover(m *master) {
 			s.promote(m)
 		}
 	case waitPromotion: // applyInfo continues when the replica reports that it is a master
-		s.abortIfLate(m)
+		if m.failover.coordinated && m.failover.demoted {
+			s.awaitCatchUp(m)
+		} else {
+			s.abortIfLate(m)
+		}
 	case reconfReplicas:
 		s.reconfigure(m)
 	}
@@ -187,14 +193,16 @@ func (s *Sentinel) promote(m *master) {
 	s.setFailoverState(m, waitPromotion)
 }
 
-// abortIfLate aborts a failover whose promotion has taken longer than failover-timeout.
+// abortIfLate aborts a failover whose promotion has taken longer than failover-timeout. A master that waits for a
+// replica in vain is released sooner.
 func (s *Sentinel) abortIfLate(m *master) {
 	late := s.now - m.failover.since - m.failoverTimeout
-	if m.awaitingSwitchover() && late > 0 && !m.failover.abortSent {
+	p := m.failover.promoted
+	if m.awaitingSwitchover() && (late > 0 || p.down || p.report.obstacle != "") && !m.failover.abortSent {
 		s.cancelSwitchover(m)
 		return
 	}
-	if late > 0 && (!m.awaitingSwitchover() || late > minSwitchoverTime) {
+	if late > 0 && (!m.awaitingSwitchover() || late > cancelTime) {
 		s.abort(m, "-failover-abort-slave-timeout")
 	}
 }
@@ -208,6 +216,7 @@ func (s *Sentinel) promotionDone(p *instance) {
 	s.save()
 	s.instanceEvent(logfile.Warning, "+promoted-slave", p)
 	s.WhenSaved(func(bool) { s.crashAt(crashAfterPromotion) })
+	s.endDemotion(m, p.addr)
 	if m.failover.coordinated {
 		s.disconnectClients(&m.instance)
 		s.disconnectClients(p)

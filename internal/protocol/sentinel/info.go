@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"slices"
 	"strconv"
 	"strings"
 
@@ -11,8 +12,11 @@ import (
 type report struct {
 	runID    string
 	role     kind
-	replicas []hostPort // masters only
-	failover string     // master_failover_state; "" if the server has no FAILOVER command
+	replicas []listedReplica
+	failover string // master_failover_state; "" if the server has no FAILOVER command
+	loading  bool
+
+	streamOffset uint64 // master_repl_offset
 
 	isProtected  bool   // it is a Vermilion server with repl-rollback-protection
 	replicaRunID string // the run ID with which the server last reported the role of a replica
@@ -28,9 +32,11 @@ type report struct {
 	obstacle   string // why it reports priority 0 although it is configured otherwise, or ""
 }
 
-type hostPort struct {
-	host string
-	port int
+// listedReplica is a replica as the INFO of its master shows it.
+type listedReplica struct {
+	host   string
+	port   int
+	online bool // it has got its snapshot
 }
 
 const defaultPriority = 100
@@ -58,6 +64,10 @@ func (r report) withInfo(info string) report {
 			r.runID = value
 		case "role":
 			r.role = kind(value)
+		case "loading":
+			r.loading = value == "1"
+		case "master_repl_offset":
+			r.streamOffset, _ = strconv.ParseUint(value, 10, 64)
 		case "master_host":
 			r.masterHost = value
 		case "master_port":
@@ -94,13 +104,14 @@ func (r report) withInfo(info string) report {
 }
 
 // replicaAddress parses "ip=127.0.0.1,port=6380,state=online,...", or "127.0.0.1,6380,online" from servers before 2.8.
-func replicaAddress(text string) (a hostPort, ok bool) {
+func replicaAddress(text string) (a listedReplica, ok bool) {
 	fields := strings.Split(text, ",")
 	if len(fields) < 2 {
 		return a, false
 	}
 	port := fields[1]
 	a.host = fields[0]
+	a.online = slices.Contains(fields, "state=online") || slices.Contains(fields, "online")
 	if strings.Contains(text, "ip=") {
 		port = ""
 		for _, f := range fields {
@@ -164,7 +175,7 @@ func (s *Sentinel) applyInfo(i *instance, text string) {
 }
 
 // discoverReplicas adds the master's replicas that this Sentinel does not know yet.
-func (s *Sentinel) discoverReplicas(m *master, list []hostPort) {
+func (s *Sentinel) discoverReplicas(m *master, list []listedReplica) {
 	added := false
 	for _, at := range list {
 		if r, err := s.addReplica(m, at.host, at.port); err == nil {

@@ -8,7 +8,7 @@ import (
 func TestReport(t *testing.T) {
 	r := report{priority: 100, announced: true}.withInfo("# Server\r\nrun_id:abc\r\n# Replication\r\nrole:master\r\nconnected_slaves:2\r\n" +
 		"slave0:ip=10.0.0.2,port=6380,state=online,offset=1,lag=0\r\nslave1:10.0.0.3,6381,online\r\nslave2:nonsense\r\nslave_priority:7\r\n")
-	want := []hostPort{{"10.0.0.2", 6380}, {"10.0.0.3", 6381}}
+	want := []listedReplica{{"10.0.0.2", 6380, true}, {"10.0.0.3", 6381, true}}
 	if r.runID != "abc" || r.role != masterKind || !slices.Equal(r.replicas, want) || r.priority != 7 || !r.announced {
 		t.Errorf("a master: %+v", r)
 	}

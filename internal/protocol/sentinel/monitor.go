@@ -22,7 +22,7 @@ func (s *Sentinel) sendPeriodic(i *instance) {
 	}
 	// Skip the hello while the server pauses writes for a coordinated failover. PUBLISH would block, and so would all
 	// later commands.
-	delayed := i.report.inSwitchover() || (i.kind == masterKind && i.master.awaitingSwitchover())
+	delayed := i.report.inSwitchover() || (i.kind == masterKind && i.master.isCoordinating())
 	if s.now-i.helloSentAt > s.timing[helloPeriod] && !delayed {
 		s.sendHello(i)
 	}
@@ -34,7 +34,7 @@ func (s *Sentinel) sendPeriodic(i *instance) {
 func (s *Sentinel) infoPeriodOf(i *instance) int64 {
 	m := i.master
 	// clients are paused until the failover ends, so its end must be detected quickly
-	if m.awaitingSwitchover() && (i.kind == masterKind || i.promoted) {
+	if m.isCoordinating() && (i.kind == masterKind || i.promoted) {
 		return 0
 	}
 	if i.kind == replicaKind && (m.objectivelyDown || m.failover.state != noFailover || i.report.linkDownMs != 0) {

@@ -70,7 +70,34 @@ func TestFailover(t *testing.T) {
 	}
 }
 
-// watcher is the user that docs/operations/sentinel.md recommends for Sentinels.
+// A Redis master loses no acknowledged write either, although the Sentinels' user may not run FAILOVER.
+func TestPlannedFailoverOfRedis(t *testing.T) {
+	programs := map[rune]oracle.Binary{'o': oracle.Ours(t), 'r': oracle.Real(t)}
+	t.Parallel()
+	g := &group{t: t, listen: "port PORT\n"}
+	g.startServers("rrr", programs)
+	g.startSentinels("oo", programs)
+	g.awaitDiscovery()
+	old := g.servers[0]
+	oracle.Eventually(t, "both replicas are online", func() bool {
+		return strings.Contains(old.info("slave0"), "state=online") && strings.Contains(old.info("slave1"), "state=online")
+	})
+	if reply, err := g.sentinels[0].do("SENTINEL", "FAILOVER", "mymaster"); err != nil || reply.IsError() {
+		t.Fatal(reply, err)
+	}
+	acknowledged := ""
+	oracle.Eventually(t, "the old master follows the new one", func() bool {
+		if reply, err := old.do("INCR", "n"); err == nil && !reply.IsError() {
+			acknowledged = string(reply.Text)
+		}
+		return old.info("master_link_status") == "up"
+	})
+	if reply, err := old.do("GET", "n"); err != nil || string(reply.Text) != acknowledged {
+		t.Errorf("the counter is %s, %v; it had reached %s", reply, err, acknowledged)
+	}
+}
+
+// watcher is a user for Sentinels with only the rights that Redis needs.
 const watcher = "user watcher on >watching allchannels +multi +slaveof +ping +exec +subscribe +config|rewrite +role +publish +info " +
 	"+client|setname +client|kill +script|kill\n"
 

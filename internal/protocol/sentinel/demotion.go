@@ -1,0 +1,53 @@
+package sentinel
+
+import (
+	"vermilion/internal/base/logfile"
+	"vermilion/internal/net/resp"
+)
+
+// A master that refuses FAILOVER or CLIENT PAUSE hands over by SLAVEOF, which every Sentinel may send. It becomes the
+// replica of a port at which nothing can listen. It then refuses writes, but goes on sending the earlier ones. Once the
+// selected replica has them all, it is promoted as in any failover.
+//
+// If this Sentinel fails in between, the others see a master that reports itself as a replica, and replace it.
+
+// demote stops the master's writes.
+func (s *Sentinel) demote(m *master) {
+	s.env.Log(logfile.Warning, "The master '"+m.name+"' refuses FAILOVER or CLIENT PAUSE, so it hands over by "+
+		"SLAVEOF, and its clients get READONLY meanwhile. To avoid that, allow +failover +client|pause "+
+		"+client|unpause.")
+	m.failover.demoted = true
+	s.send(&m.instance, m.link.commands, func(v resp.Value) {
+		if v.IsError() && m.awaitingSwitchover() {
+			m.failover.demoted = false
+			s.refuseSwitchover(m, v.Str)
+		}
+	}, "SLAVEOF", m.failover.promoted.addr.IP, "0")
+}
+
+// awaitCatchUp goes on with the promotion once the replica has all writes of the demoted master.
+func (s *Sentinel) awaitCatchUp(m *master) {
+	f := &m.failover
+	p := f.promoted
+	_, isOnline := s.onlineHost(p)
+	hasStopped := m.role == replicaKind && p.infoAt >= m.roleSince
+	switch {
+	case hasStopped && p.report.priority == 0:
+		s.refuseSwitchover(m, p.name+" can no longer be promoted")
+	case hasStopped && p.report.offset >= m.report.streamOffset:
+		f.coordinated = false
+		s.setFailoverState(m, sendPromotion)
+	case hasStopped && !isOnline:
+		s.refuseSwitchover(m, p.name+" has lost its link")
+	case s.now-f.since > min(m.failoverTimeout, m.downAfter): // soon after, the master would count as failed
+		s.abort(m, "-failover-abort-slave-timeout")
+	}
+}
+
+// endDemotion makes a demoted master the replica of successor, or a master again if that is empty.
+func (s *Sentinel) endDemotion(m *master, successor Addr) {
+	if m.failover.demoted && m.link.commands != nil {
+		s.sendReplicaof(&m.instance, successor)
+	}
+	m.failover.demoted = false
+}
