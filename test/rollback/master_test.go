@@ -271,14 +271,21 @@ func TestMasterDoesNotYieldToAnIncompleteReplica(t *testing.T) {
 				replicated.Of(t, w, master, replica).AwaitMaster()
 				imitateSentinel(t, replica)
 				wantReply(t, master, "HSET hash f v", "1")
-				write(t, master, "k", 1)
 				c := replica.Client()
+				replicate := func(key string) { // without WAIT, because a replica that has failed confirms nothing
+					master.Must("SET", key, "value")
+					w.Await("the replica has "+key, func() bool { return string(c.Must(t, "EXISTS", key).Text) == "1" })
+				}
+				replicate("old")
 				c.Must(t, strings.Fields(command)...)
 				w.Await("the replica lacks the key", func() bool {
 					return string(c.Must(t, "TYPE", "hash").Text) == "none"
 				})
 				c.Must(t, "CONFIG", "SET", "maxmemory", "0")
-				crash(t, w, master)
+				master.Must("SAVE")
+				replicate("new")
+				awaitRecord(w, master)
+				master.Kill()
 				master.Start()
 				wantReply(t, master, "EXISTS hash", "1")
 				write(t, master, "later", 1)

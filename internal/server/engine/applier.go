@@ -191,7 +191,7 @@ func (a *Applier) begin() {
 
 // intercept handles the commands of a stream that do not go through dispatch, and reports whether c is one of them.
 func (a *Applier) intercept(c *command.Ctx, row *cmdtable.Row) bool {
-	a.wrote = a.wrote || mayChangeData(row)
+	a.wrote = a.wrote || MayChangeData(row)
 	if a.link.Skips(row, c.Args) {
 		return true
 	}

@@ -41,8 +41,8 @@ func (e *Engine) dataIsFrozen() bool {
 	return e.Pause.Kind != NotPaused || e.Conditions.Any(AwaitsReplicas|Yielding)
 }
 
-// mayChangeData reports whether a command of a replication stream counts as a write. row is nil if it is unknown.
-func mayChangeData(row *cmdtable.Row) bool {
+// MayChangeData reports whether a command of a replication stream counts as a write. row is nil if it is unknown.
+func MayChangeData(row *cmdtable.Row) bool {
 	switch row {
 	case pingRow, replconfRow, publishRow, spublishRow, SelectRow, MultiRow, ExecRow:
 		return false

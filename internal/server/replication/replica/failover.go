@@ -183,12 +183,18 @@ func (rp *Replicator) demoteToTarget(w *keyspace.Worker) {
 // request is invalid, TakeOver replies with an error and returns false.
 func (rp *Replicator) TakeOver(s *engine.Session, c *command.Ctx) bool {
 	rp.log.Noticef("Failover request received for replid %s.", c.Args[1])
+	rp.Mu.Lock()
+	diverged := rp.hasDiverged()
+	rp.Mu.Unlock()
 	switch {
 	case !rp.engine.IsReplica():
 		c.Error("ERR PSYNC FAILOVER can't be sent to a master.")
 		return false
 	case !strings.EqualFold(string(c.Args[1]), rp.changes.Stream.State().ID):
 		c.Error("ERR PSYNC FAILOVER replid must match my replid.")
+		return false
+	case diverged:
+		c.Error("ERR PSYNC FAILOVER can't be sent to a replica that has failed to apply a write.")
 		return false
 	}
 	rp.promote(c.W)

@@ -29,9 +29,10 @@ func streamOf(lines ...string) (stream []byte) {
 var receivers = map[string]func(t *testing.T, stream []byte) *servertest.Client{
 	"master": func(t *testing.T, stream []byte) *servertest.Client {
 		ts, _, l := link(t, 1)
-		l.write(string(stream) + string(streamOf("REPLCONF GETACK *")))
-		l.acked(len(stream))
-		return ts.Dial()
+		l.write(string(stream))
+		c := ts.Dial()
+		c.AwaitField("slave_repl_offset", strconv.Itoa(len(stream)))
+		return c
 	},
 	"AOF": func(t *testing.T, stream []byte) *servertest.Client {
 		disk := faulty.New(1)

@@ -15,6 +15,7 @@ type standing struct {
 	// outdated is set if a command has given the replica another master, or if the master yields to a replica with more
 	// data. The next synchronization clears it.
 	outdated bool
+	diverged bool   // a command of the master has failed; see divergence.go
 	logged   string // the obstacle that was last logged
 }
 
@@ -23,6 +24,7 @@ const (
 	noObstacle       = "none"
 	obstacleNoData   = "no-data"
 	obstacleOutdated = "outdated"
+	obstacleDiverged = "diverged"
 )
 
 // promotionObstacle returns why the replica must not be promoted automatically. The caller must hold the gate and Mu.
@@ -31,7 +33,11 @@ func (rp *Replicator) promotionObstacle() string {
 	// The append-only file of Redis has no lineage.
 	hasData := rp.changes.Lineage().Known() || (rp.engine.Keys() != 0 && !rp.persist.Incomplete())
 	switch {
-	case !isProtected || rp.engine.InGroup() || rp.state == replication.LinkConnected:
+	case rp.engine.InGroup():
+		return noObstacle
+	case rp.hasDiverged():
+		return obstacleDiverged
+	case !isProtected || rp.state == replication.LinkConnected:
 		return noObstacle
 	case !hasData && rp.persist.PersistenceEnabled(): // a cache is better empty than down
 		return obstacleNoData
@@ -59,11 +65,11 @@ func (rp *Replicator) Candidacy(now time.Time) Candidacy {
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
 	offset, known := rp.rankingOffset()
-	if rp.Session != nil {
+	if rp.Session != nil && !rp.hasDiverged() {
 		return Candidacy{Offset: offset, DataAge: now.UnixMilli() - rp.LastReceived.Load()}
 	}
 	c := Candidacy{DataAge: (now.Unix() - rp.DownSince) * 1000, Unfit: rp.promotionObstacle() != noObstacle}
-	if known && !rp.standing.outdated {
+	if known && !rp.standing.outdated && !rp.hasDiverged() {
 		c.Offset = offset
 	}
 	return c

@@ -8,7 +8,6 @@ import (
 	"vermilion/internal/base/num"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
-	"vermilion/internal/config"
 	"vermilion/internal/net/netpoll"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/protocol/replication"
@@ -23,6 +22,9 @@ type masterStream struct {
 	link            context.Context // canceled when the server stops replicating from this master
 	sendAcks        bool            // the master expects REPLCONF ACK
 	ended           chan struct{}   // closed when the session has ended
+
+	diverged bool // a command has failed; see divergence.go
+	lacksDB  bool // the stream has selected a database that this server does not have
 
 	// buffered holds the stream data received during a dual-channel synchronization, which is applied first. It is nil
 	// if no such data is left.
@@ -92,6 +94,8 @@ func (m *masterStream) InitSession(s *engine.Session) {
 	rp.setStateLocked(replication.LinkConnected) // any earlier, CLIENT KILL would miss a link that INFO calls up
 	rp.Mu.Unlock()
 	rp.changes.SetResumable(true)
+	at, _ := rp.changes.Position()
+	m.lacksDB = at.DB >= rp.engine.Space.Databases()
 	rp.LastReceived.Store(s.Loop.Worker.Now)
 	m.Acknowledge()
 }
@@ -141,9 +145,6 @@ func (m *masterStream) checkBufferDrained() {
 // Applied implements engine.Link.
 func (m *masterStream) Applied() { m.replicator.changes.AnnotateOffset(m.Loop.Worker) }
 
-// Skips implements engine.Link. A replica runs all commands.
-func (m *masterStream) Skips(*cmdtable.Row, [][]byte) bool { return false }
-
 // Acknowledge sends REPLCONF ACK. If the AOF is not yet synced up to the current offset, another ACK is sent after the
 // sync.
 func (m *masterStream) Acknowledge() {
@@ -154,7 +155,7 @@ func (m *masterStream) Acknowledge() {
 
 // sendAck sends the master the processed offset and the fsynced offset (see syncedOffset), and returns both.
 func (m *masterStream) sendAck() (onDisk, offset int64) {
-	if !m.sendAcks {
+	if !m.sendAcks || m.diverged {
 		return -1, 0
 	}
 	m.lastAck = m.Loop.Worker.Now
@@ -203,14 +204,6 @@ func (m *masterStream) Refuse(row *cmdtable.Row) string {
 		}
 	}
 	return ""
-}
-
-// Failed handles an error reply to a command from the master, which means that the data has diverged.
-func (m *masterStream) Failed(c *command.Ctx, row *cmdtable.Row) {
-	rp := m.replicator
-	fatal := rp.cfg.ReplicaReadOnly && rp.cfg.PropagationErrorBehavior != config.PropagationIgnore
-	rp.changes.NoteGap()
-	rp.engine.ReportFailure(engine.FromMaster, c, row, fatal)
 }
 
 // ProtocolError implements engine.Link. The replication offset is no longer reliable.

@@ -306,7 +306,10 @@ func (s *scratch) flush() error {
 func (s *scratch) sync() error {
 	end := s.offset + int64(len(s.out))
 	s.out = resp.AppendCommand(s.out, "REPLCONF", "GETACK", "*")
-	if err := errors.Join(s.flush(), s.awaitAck(end)); err != nil {
+	if err := s.flush(); err != nil {
+		return err
+	}
+	if err := s.awaitAck(end); err != nil {
 		return err
 	}
 	return s.checkCommands()
@@ -330,6 +333,9 @@ func (s *scratch) checkCounter(field string, failure error) error {
 // awaitAck reads from the link until the server acknowledges the offset.
 func (s *scratch) awaitAck(offset int64) error {
 	for {
+		if err := s.awaitInput(); err != nil {
+			return err
+		}
 		line, err := s.acks.ReadString('\n')
 		if err != nil {
 			return err
@@ -339,6 +345,20 @@ func (s *scratch) awaitAck(offset int64) error {
 		}
 		var length, acked int64
 		if _, err := fmt.Fscanf(s.acks, "$%d\n%d\n", &length, &acked); err != nil || acked >= offset {
+			return err
+		}
+	}
+}
+
+// awaitInput waits until the server has sent something. It sends nothing more once a command has failed.
+func (s *scratch) awaitInput() error {
+	defer s.link.SetReadDeadline(time.Time{})
+	for {
+		s.link.SetReadDeadline(time.Now().Add(200 * time.Millisecond))
+		if _, err := s.acks.Peek(1); !errors.Is(err, os.ErrDeadlineExceeded) {
+			return err
+		}
+		if err := s.checkCommands(); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,115 @@
+package rollback
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"vermilion/test/world"
+	"vermilion/test/world/replicated"
+)
+
+// diverge makes the replicas of master fail to apply a command.
+func diverge(master, replica *world.Node) {
+	master.Must("DEBUG", "REPLICATE", "command-of-a-newer-version")
+	replica.AwaitInfo("unexpected_error_replies", "1")
+}
+
+func TestDivergedReplicaConfirmsNothing(t *testing.T) {
+	play(t, func(t *testing.T, w *world.World) {
+		set := start(t, w, 1, "appendonly yes", "min-replicas-to-write 1")
+		master, replica := set.Servers[0], set.Servers[1]
+		time.Sleep(margin)
+		diverge(master, replica)
+		c := master.Client()
+		c.Must(t, "SET", "k", "v")
+		if reply := c.Must(t, "WAIT", "1", "2000"); string(reply.Text) != "0" {
+			t.Errorf("WAIT returns %s", reply)
+		}
+		if reply := c.Must(t, "WAITAOF", "0", "1", "2000"); string(reply.Elems[1].Text) != "0" {
+			t.Errorf("WAITAOF returns %s", reply)
+		}
+		wantInfo(t, replica, "replica_promotion_obstacle", "diverged")
+		time.Sleep(10 * time.Second) // min-replicas-max-lag
+		wantReply(t, master, "SET k v", "NOREPLICAS")
+
+		replica.AwaitInfo("replica_promotion_obstacle", "none")
+		wantInfo(t, master, "sync_full", "2")
+		time.Sleep(2 * margin)
+		write(t, master, "k", 1)
+	})
+}
+
+func TestWritesToAMissingDatabaseChangeNoOther(t *testing.T) {
+	for _, commands := range []string{"SELECT 20,SET k wrong", "MULTI,SET a 1,SELECT 20,SET k wrong,EXEC"} {
+		t.Run(commands, func(t *testing.T) {
+			play(t, func(t *testing.T, w *world.World) {
+				master := startServer(w, "master", "databases 32")
+				replica := startServer(w, "replica", replicated.ReplicaOf(master))
+				write(t, master, "k", 1)
+				c := master.Client()
+				for command := range strings.SplitSeq(commands+",SELECT 0,SET later 1", ",") {
+					c.Must(t, strings.Fields(command)...)
+				}
+				time.Sleep(margin)
+				wantReply(t, replica, "GET k", "value")
+				wantReply(t, replica, "GET later", "1")
+				wantInfo(t, replica, "replica_promotion_obstacle", "diverged")
+			})
+		})
+	}
+}
+
+func TestDivergedReplicaIsNotPromotedByFailover(t *testing.T) {
+	play(t, func(t *testing.T, w *world.World) {
+		set := start(t, w, 1)
+		master, replica := set.Servers[0], set.Servers[1]
+		diverge(master, replica)
+		for _, command := range []string{"FAILOVER TIMEOUT 3000", "FAILOVER TIMEOUT 3000 FORCE TO " + replica.IP() + " 6379"} {
+			wantReply(t, master, command, "OK")
+			master.AwaitInfo("master_failover_state", "no-failover")
+			wantInfo(t, master, "role", "master")
+			wantInfo(t, replica, "role", "slave")
+		}
+	})
+}
+
+func TestDivergedReplicaIsNotPromotedBySentinel(t *testing.T) {
+	for _, persistence := range []string{rareSaves, "appendonly yes"} {
+		t.Run(persistence, func(t *testing.T) {
+			play(t, func(t *testing.T, w *world.World) {
+				set := start(t, w, 1, persistence)
+				master, replica := set.Servers[0], set.Servers[1]
+				set.StartSentinels(3)
+				diverge(master, replica)
+				master.Kill()
+				time.Sleep(2 * replicated.DownAfter)
+				wantInfo(t, replica, "role", "slave")
+				replica.Stop()
+				replica.Start()
+				time.Sleep(replicated.DownAfter)
+				wantInfo(t, replica, "replica_promotion_obstacle", "diverged")
+
+				wantReply(t, set.Sentinels[0], "SENTINEL FAILOVER "+replicated.MasterName, "OK")
+				set.AwaitFailover(master)
+			})
+		})
+	}
+}
+
+func TestDivergedReplicaIsNotPromotedInACluster(t *testing.T) {
+	play(t, func(t *testing.T, w *world.World) {
+		servers := startCluster(t, w, 1, "cluster-replica-validity-factor 0").shard.Servers
+		master, replica := servers[0], servers[1]
+		diverge(master, replica)
+		wantReply(t, replica, "CLUSTER FAILOVER", "OK")
+		time.Sleep(nodeTimeout)
+		wantInfo(t, replica, "role", "slave")
+		master.Kill()
+		time.Sleep(3 * nodeTimeout)
+		wantInfo(t, replica, "role", "slave")
+
+		wantReply(t, replica, "CLUSTER FAILOVER FORCE", "OK")
+		replica.AwaitInfo("role", "master")
+	})
+}
