@@ -20,14 +20,15 @@ type condition uint32
 
 // The conditions.
 const (
-	IsClustered    condition = 1 << iota // cluster mode is enabled
-	HasMaxmemory                         // maxmemory is set
-	RDBFailed                            // the last RDB save failed
-	AOFFailed                            // the AOF cannot be written; set by any goroutine
-	AOFRepairing                         // an fsync of the AOF has failed, and no rewrite has succeeded since
-	LacksReplicas                        // min-replicas-to-write forbids writes; set with the gate held in shared mode
-	HasMaster                            // this server is a replica
-	MasterLinkDown                       // the link to the master is down; set under the replication link's mutex
+	IsClustered     condition = 1 << iota // cluster mode is enabled
+	HasMaxmemory                          // maxmemory is set
+	RDBFailed                             // the last RDB save failed
+	AOFFailed                             // the AOF cannot be written; set by any goroutine
+	AOFRepairing                          // an fsync of the AOF has failed, and no rewrite has succeeded since
+	LacksReplicas                         // min-replicas-to-write forbids writes; set with the gate held in shared mode
+	HasMaster                             // this server is a replica
+	MasterLinkDown                        // the link to the master is down; set under the replication link's mutex
+	AwaitsFirstSync                       // this replica has never had its master's data; set by any goroutine
 	// this replica has dropped its old data and has not yet received the master's data, so it neither serves nor saves
 	// data
 	DataDiscarded

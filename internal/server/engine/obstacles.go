@@ -22,6 +22,7 @@ const (
 	TooFewReplicas                         // min-replicas-to-write forbids writes
 	ReadOnlyReplica                        // this replica accepts no writes
 	StaleReplica                           // this replica may not serve its data
+	NewReplica                             // this replica has never had its master's data
 	loadingData                            // the data is being loaded
 	busyScript                             // a slow script is running
 
@@ -63,6 +64,7 @@ func (l *Loop) obstacles() (present Obstacles) {
 	add(DiskError, active&(RDBFailed|AOFFailed|AOFRepairing) != 0)
 	add(TooFewReplicas, active&LacksReplicas != 0)
 	add(ReadOnlyReplica|StaleReplica, active&HasMaster != 0)
+	add(NewReplica, active&AwaitsFirstSync != 0)
 	add(loadingData, l.Engine.Loading())
 	add(busyScript, active&ScriptBusy != 0)
 	return present
@@ -90,6 +92,8 @@ func (s *Session) refusalFor(row *cmdtable.Row, obstacle Obstacles) string {
 		return s.refuseIfReadOnly(row)
 	case obstacle == StaleReplica:
 		return s.refuseIfStale(row)
+	case obstacle == NewReplica && s.hasFlag(row, cmdtable.ReadOnly) && !runsScript(row) && row != dbsizeRow:
+		return ErrLoading // a script gets it for its own reads, and DBSIZE is how people watch a synchronization
 	case obstacle == loadingData:
 		return s.refuseIfLoading(row)
 	case obstacle == busyScript && row.Flags&cmdtable.AllowBusy == 0 && !hooks.Scripts.IsDebugging():
@@ -160,4 +164,7 @@ func (s *Session) refuseOnDiskError(row *cmdtable.Row) string {
 	return s.Loop.Engine.Hooks.DiskError()
 }
 
-var pingRow = cmdtable.Lookup([]byte("ping"))
+var (
+	pingRow   = cmdtable.Lookup([]byte("ping"))
+	dbsizeRow = cmdtable.Lookup([]byte("dbsize"))
+)

@@ -283,6 +283,9 @@ func (r *scriptRun) checkCommand(row *cmdtable.Row) string {
 	if r.s != nil && r.s.Refusal(row, engine.StaleReplica) != "" {
 		return "ERR Can not execute the command on a stale replica"
 	}
+	if r.s != nil && r.s.Refusal(row, engine.NewReplica) != "" {
+		return engine.ErrLoading
+	}
 	if r.readOnly && row.Flags&(cmdtable.Write|cmdtable.MayReplicate) != 0 {
 		return "ERR Write commands are not allowed from read-only scripts."
 	}

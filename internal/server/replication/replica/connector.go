@@ -208,6 +208,7 @@ func (f *connector) target() listen.Target {
 func (f *connector) synchronize(h *replication.Handshake) (*masterStream, error) {
 	o, err := f.handshake(h)
 	f.noteRefusal(h.Refusal)
+	f.noteMasterLineage(h)
 	if h.Failover && h.SentPSYNC() {
 		f.completeFailover(err == nil && !o.SendSync)
 	}

@@ -55,6 +55,9 @@ func TestFullSyncWakesBlockedReaders(t *testing.T) {
 			c.Want("config set repl-diskless-load "+mode, "OK")
 			c.Want(m.replicaofCommand(), "OK")
 			l := m.accept()
+			l.syncAs("8.8.0") // before its first synchronization, a replica refuses to read
+			l.Conn.Close()
+			l = m.accept()
 			reader.Send("XREAD", "BLOCK", "0", "STREAMS", "events", "0")
 			c.AwaitField("blocked_clients", "1")
 			l.write("+FULLRESYNC " + testID + " 0\r\n$EOF:" + testMark + "\r\n" + string(file) + testMark)

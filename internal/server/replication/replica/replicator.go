@@ -133,6 +133,7 @@ func (rp *Replicator) StartReplicating() {
 	prevDone, done := rp.done, make(chan struct{})
 	rp.stop, rp.done = stop, done
 	rp.setState(replication.LinkConnect)
+	rp.checkForFirstSync()
 	f := &connector{replicator: rp, ctx: ctx, master: rp.engine.Role().Master}
 	go func() {
 		defer crash.Guard()

@@ -5,6 +5,7 @@ import (
 
 	"vermilion/internal/config"
 	"vermilion/internal/protocol/replication"
+	"vermilion/internal/server/engine"
 )
 
 // standing is what a replica knows about the worth of its data. It decides whether the replica can make a restarted
@@ -105,11 +106,31 @@ func (f *connector) noteRefusal(refusal string) {
 	}
 }
 
+// checkForFirstSync makes a new replica refuse reads if its data cannot be the master's: it has never been replicated,
+// and is empty or was this server's own. Other data without a lineage may stem from Redis, whose append-only file has
+// none. The gate must be held exclusively.
+func (rp *Replicator) checkForFirstSync() {
+	if !rp.changes.Lineage().Known() && (!rp.engine.HasData() || rp.IsOutdated()) {
+		rp.engine.Conditions.Set(engine.AwaitsFirstSync, true)
+	}
+}
+
+// noteMasterLineage makes the replica refuse reads if a command has given it a master with which it has no common past.
+func (f *connector) noteMasterLineage(h *replication.Handshake) {
+	rp := f.replicator
+	rp.w.Enter()
+	defer rp.w.Leave()
+	if f.ctx.Err() == nil && rp.IsOutdated() && h.Master.Known() && h.Own.Compare(h.Master) == replication.Unrelated {
+		rp.engine.Conditions.Set(engine.AwaitsFirstSync, true)
+	}
+}
+
 // markSynchronized records that the data is the master's. The link is up only once an event loop has adopted it; see
 // masterStream.InitSession. The gate must be held exclusively.
 func (rp *Replicator) markSynchronized() {
 	rp.triedCopy.Store(false)
 	rp.persist.MayBeRestored = false
+	rp.engine.Conditions.Set(engine.AwaitsFirstSync, false)
 	rp.Mu.Lock()
 	defer rp.Mu.Unlock()
 	rp.DownSince = 0
