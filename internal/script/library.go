@@ -225,6 +225,12 @@ func validName(name string) bool {
 	return name != ""
 }
 
+// LibraryName returns the name of a library, or "" if its code has no valid header.
+func LibraryName(code string) string {
+	name, _, _, _ := parseHeader(code)
+	return name
+}
+
 // parseHeader parses the shebang line of a library, such as "#!lua name=mylib". The returned body starts with the
 // newline that ends the shebang line, so that its line numbers match the original code.
 func parseHeader(code string) (name, language, body string, err error) {

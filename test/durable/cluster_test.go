@@ -128,9 +128,8 @@ func TestRedirections(t *testing.T) {
 		wantMessage(t, watcher, "MOVED 100 "+second.Addr)
 		wantMessage(t, cache, "invalidate")
 
-		// The key is missing again when the slot returns. As in Redis, it brings the functions of its source.
+		// The key is missing again when the slot returns. It brings the functions of its source.
 		const library = "#!lua name=lib\nredis.register_function('f', function() return '%s' end)"
-		wantReply(t, first, "lib", "FUNCTION", "LOAD", fmt.Sprintf(library, "first"))
 		wantReply(t, second, "lib", "FUNCTION", "LOAD", fmt.Sprintf(library, "second"))
 		c.AwaitSettled(t)
 		first.Client(t).Must(t, "CLUSTER", "MIGRATION", "IMPORT", "100", "100")

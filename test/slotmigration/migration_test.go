@@ -179,6 +179,41 @@ func TestImportSlots(t *testing.T) {
 	})
 }
 
+// The slots stay while source and target have different versions of a library, also if that begins during the move.
+func TestMigrationReplacesNoLibrary(t *testing.T) {
+	withMasters(t, func(t *testing.T, source, target node) {
+		load := func(n node, version int) {
+			const library = "#!lua name=prices\nredis.register_function('price', function() return %d end)"
+			n.Do("FUNCTION", "LOAD", "REPLACE", fmt.Sprintf(library, version))
+		}
+		wantRefusal := func(version string) {
+			t.Helper()
+			source.awaitNoMigration()
+			target.Want("fcall price 0", version)
+			if got := source.awaitState("failed"); !strings.Contains(got, "versions of the function library 'prices'") {
+				t.Errorf("the migration has failed with %q", got)
+			}
+			target.awaitNoMigration()
+		}
+		load(source, 1)
+		load(target, 2)
+		source.Want(migrate+target.id, "OK")
+		wantRefusal("2")
+
+		load(source, 2)
+		source.Want("debug slotmigration prevent-pause 1", "OK")
+		source.Want(migrate+target.id, "OK")
+		source.awaitState("waiting-to-pause")
+		load(target, 3)
+		source.Want("debug slotmigration prevent-pause 0", "OK")
+		wantRefusal("3")
+
+		load(source, 3)
+		source.Want(migrate+target.id, "OK")
+		source.awaitState("success")
+	})
+}
+
 // An aborted migration leaves the slots on the source and no keys on the target.
 func TestMigrationAborted(t *testing.T) {
 	withMasters(t, func(t *testing.T, source, target node) {

@@ -321,13 +321,20 @@ func (r *resizer) fillShards(nodes []*remote.Node, via string) error {
 	return err
 }
 
-// copyFunctions gives new masters the functions, which a migration leaves behind.
+// copyFunctions gives new masters the functions, which a migration leaves behind. It replaces no library.
 func (r *resizer) copyFunctions(from string, to []string) error {
 	functions, err := r.client.call(from, "FUNCTION", "DUMP")
+	if err != nil {
+		return err
+	}
 	for _, addr := range to {
-		if err == nil {
-			_, err = r.client.call(addr, "FUNCTION", "RESTORE", functions.Str, "REPLACE")
+		present, err := r.client.call(addr, "FUNCTION", "DUMP")
+		if err == nil && present.Str != functions.Str {
+			_, err = r.client.call(addr, "FUNCTION", "RESTORE", functions.Str, "APPEND")
+		}
+		if err != nil {
+			return fmt.Errorf("copying the functions of %s; load the same ones on all masters: %w", from, err)
 		}
 	}
-	return err
+	return nil
 }

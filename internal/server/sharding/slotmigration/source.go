@@ -43,8 +43,6 @@ type Export struct {
 	lastSent   time.Time // when data was last sent
 	reported   time.Time // when PROGRESS was last sent
 	leftQueue  bool      // see LeaveQueue
-
-	targetLibraries []string // the code of the function libraries that need not be sent
 }
 
 // startExport queues an export job for t. If sendReply is not nil, it is called with the reply when the job ends.
@@ -152,9 +150,6 @@ func (j *Export) run() error {
 
 // prepareTarget starts the import, and does all that could make it fail before the first key is sent.
 func (j *Export) prepareTarget() error {
-	if err := j.fetchLibraries(); err != nil {
-		return err
-	}
 	if err := j.requestImport(); err != nil {
 		return err
 	}
