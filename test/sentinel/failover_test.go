@@ -121,3 +121,18 @@ func TestCoordinatedFailoverLosesNoWrite(t *testing.T) {
 		}
 	})
 }
+
+// A Sentinel starts with the settings that the sample files of Redis and Valkey leave active, apart from their paths.
+func TestSettingsOfStockFiles(t *testing.T) {
+	t.Parallel()
+	world.Run(t, func(t *testing.T, w *world.World) {
+		master := w.Start("master")
+		for _, role := range []string{"master", "primary"} {
+			w.StartSentinel("sentinel-"+role, "protected-mode no", "loglevel notice", "acllog-max-len 128",
+				"sentinel monitor m "+master.IP()+" 6379 2", "sentinel down-after-milliseconds m 30000",
+				"sentinel parallel-syncs m 1", "sentinel failover-timeout m 180000", "sentinel deny-scripts-reconfig yes",
+				"SENTINEL resolve-hostnames no", "SENTINEL announce-hostnames no",
+				"SENTINEL "+role+"-reboot-down-after-period m 0").Must("SENTINEL", "MASTER", "m")
+		}
+	})
+}

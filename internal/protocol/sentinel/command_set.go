@@ -116,7 +116,7 @@ func set(s *Sentinel, c *Call, m *master) {
 	for i := 3; i < len(c.Args); {
 		name := c.Args[i]
 		at := slices.IndexFunc(options, func(o option) bool {
-			return equalFold(o.name, name) && i+o.args < len(c.Args)
+			return isKeyword(name, o.name) && i+o.args < len(c.Args)
 		})
 		failure := "Unknown option or number of arguments for SENTINEL SET '" + name + "'"
 		if at >= 0 {

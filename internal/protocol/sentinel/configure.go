@@ -208,6 +208,13 @@ func (s *Sentinel) Load(lines []config.Directive) error {
 	return nil
 }
 
+// isKeyword reports whether word is the name of a directive or an option, or Valkey's name for it.
+func isKeyword(word, name string) bool {
+	return equalFold(word, name) || equalFold(word, valkeyName(name))
+}
+
+func valkeyName(name string) string { return strings.Replace(name, "master-", "primary-", 1) }
+
 // findDirective returns the directive that matches the name and argument count of a line, or nil.
 func findDirective(words []string) *directive {
 	for i := range directives {
@@ -216,7 +223,7 @@ func findDirective(words []string) *directive {
 		if d.scope == perMaster {
 			args--
 		}
-		if strings.EqualFold(d.name, words[0]) && args >= d.minArgs && args <= d.maxArgs {
+		if isKeyword(words[0], d.name) && args >= d.minArgs && args <= d.maxArgs {
 			return d
 		}
 	}

@@ -70,3 +70,20 @@ sentinel rename-command m CONFIG "my config"
 		t.Errorf("written as\n%s", once)
 	}
 }
+
+// Valkey's name of a setting works in the file and in SENTINEL SET, and its line does not outlive a change.
+func TestValkeyKeyword(t *testing.T) {
+	const text = "sentinel monitor m 10.0.0.1 6379 2\nsentinel primary-reboot-down-after-period m 7\n"
+	m := newWorld(t, 1, 1, 1).machines[1]
+	m.file = "sentinel myid " + m.s.ID + "\n" + text
+	m.watch()
+	if got := m.s.masters[0].rebootDownAfter; got != 7 {
+		t.Errorf("the file sets the period to %d", got)
+	}
+	if reply := m.ask("SENTINEL SET m primary-reboot-down-after-period 0"); reply != "+OK" {
+		t.Fatal(reply)
+	}
+	if got := load(t, config.RewriteText(text, m.s.Rewrite)).masters[0].rebootDownAfter; got != 0 {
+		t.Errorf("after a restart, the period is %d", got)
+	}
+}

@@ -30,6 +30,7 @@ func (s *Sentinel) Rewrite(w *config.Rewriter) {
 	// mark all sentinel directives as handled, so that lines not written above are removed from the file
 	for _, d := range directives {
 		w.Processed("sentinel " + d.name)
+		w.Processed("sentinel " + valkeyName(d.name))
 	}
 }
 
