@@ -16,6 +16,7 @@ type Call struct {
 	Args         []string          // all arguments, including the command name
 	Error        func(text string) // replies with an error
 	Now          int64             // the current time in ms; see New
+	Stranger     bool              // the client is on another machine, and needs no password; see trust.go
 
 	// A handler sets AwaitSave if its reply must be held until the configuration file has been saved. If saving fails
 	// and SaveError is not "", the client gets SaveError as an error instead of the reply.
@@ -33,7 +34,7 @@ var Commands = map[string]Command{
 	"role":    role,
 
 	"sentinel|ckquorum":                 withMaster(checkQuorum),
-	"sentinel|config":                   configCommand,
+	"sentinel|config":                   guardingPeerPassword(configCommand),
 	"sentinel|debug":                    debug,
 	"sentinel|failover":                 withMaster(failOver),
 	"sentinel|flushconfig":              func(s *Sentinel, c *Call) { s.saveAndReply(c) },
@@ -46,7 +47,7 @@ var Commands = map[string]Command{
 	"sentinel|masters":                  showMasters,
 	"sentinel|primary":                  withMaster(describeMaster),
 	"sentinel|primaries":                showMasters,
-	"sentinel|monitor":                  monitor,
+	"sentinel|monitor":                  guardingPeerPassword(monitor),
 	"sentinel|myid":                     func(s *Sentinel, c *Call) { c.BulkString(s.ID) },
 	"sentinel|pending-scripts":          pendingScripts,
 	"sentinel|remove":                   withMaster(remove),
@@ -102,7 +103,9 @@ func publish(s *Sentinel, c *Call) {
 		c.Error("ERR Only HELLO messages are accepted by Sentinel instances.")
 		return
 	}
-	if h, ok := parseHello(c.Args[2]); ok {
+	if h, ok := parseHello(c.Args[2]); ok && c.Stranger {
+		s.applyUntrustedHello(h)
+	} else if ok {
 		s.applyHello(h)
 	}
 	c.Int(1)

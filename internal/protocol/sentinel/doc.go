@@ -33,6 +33,7 @@
 //     is being written (saving.go).
 //   - A leader needs at least as many votes as the quorum. It also needs the votes of a majority of all Sentinels ever
 //     seen, including those that are down.
+//   - No stored password goes to an address that only a remote client without a password has named (trust.go).
 //   - After a clock jump or a process stall, a Sentinel only monitors and takes no action for a while (TILT mode).
 //
 // # Differences from Redis

@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
@@ -104,10 +105,21 @@ func (s *Sentinel) receivePubSub(l *link, v resp.Value) {
 		if strings.Contains(text, s.ID) { // this Sentinel's own hello
 			return
 		}
-		if h, ok := parseHello(text); ok {
-			s.cacheHello(text, s.applyHello(h))
+		h, ok := parseHello(text)
+		if !ok {
+			return
 		}
+		apply := s.applyUntrustedHello // a stranger may have added this server, under another name
+		if m := s.masterNamed(h.master); m != nil && m.hasServerLink(l) {
+			apply = s.applyHello
+		}
+		s.cacheHello(text, apply(h))
 	}
+}
+
+// hasServerLink reports whether l is the link to the master or one of its replicas.
+func (m *master) hasServerLink(l *link) bool {
+	return m.link == l || slices.ContainsFunc(m.replicas, func(r *instance) bool { return r.link == l })
 }
 
 // maxCachedHellos is the capacity of the hello cache. Real Sentinels send far fewer distinct hellos, so the limit

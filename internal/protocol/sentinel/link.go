@@ -188,10 +188,7 @@ func (s *Sentinel) dial(i *instance, purpose string) *Conn {
 	s.env.Dial(c, i.addr.IP, i.addr.Port)
 	user, password := i.master.user, i.master.password
 	if i.kind == sentinelKind {
-		user, password = s.settings.user, s.settings.password
-		if password == "" {
-			user, password = "", s.Password
-		}
+		user, password = s.peerLogin()
 	}
 	switch {
 	case password == "":

@@ -21,6 +21,15 @@ func (e *Engine) Override(name string, h command.Handler) {
 	e.handlers[row.ID], e.bound[row.ID] = h, true
 }
 
+// OverrideWithSession is Override for a handler that needs the session. It returns the former handler of that kind, or
+// nil.
+func (e *Engine) OverrideWithSession(name string, h Handler) (former Handler) {
+	e.Override(name, nil)
+	row := e.builtin.LookupFullName([]byte(name))
+	former, e.sessionHandlers[row.ID] = e.sessionHandlers[row.ID], h
+	return former
+}
+
 // Post runs f on the first loop, inside the gate, after the functions that were posted earlier. Any goroutine may call
 // it once the server has started.
 func (e *Engine) Post(f func()) {

@@ -16,6 +16,7 @@ import (
 	"vermilion/internal/protocol/replication"
 	"vermilion/internal/protocol/sentinel"
 	"vermilion/internal/server"
+	"vermilion/internal/server/engine"
 )
 
 // Sentinel implements sentinel.Env on top of a server.
@@ -83,8 +84,9 @@ func (s *Sentinel) checkFile() error {
 func (s *Sentinel) Serve(srv *server.Server) {
 	s.srv = srv
 	for name, command := range sentinel.Commands {
-		srv.Override(name, s.handler(command))
+		srv.OverrideWithSession(name, s.handler(command))
 	}
+	s.guardUsers()
 	srv.AtEndOfTurn(s.state.Flush)
 	srv.AtTick(s.tick)
 	srv.ExportSentinel(sections, s.state.Metrics)
@@ -92,9 +94,27 @@ func (s *Sentinel) Serve(srv *server.Server) {
 	srv.Override("sentinel|help", help)
 }
 
-func (s *Sentinel) handler(run sentinel.Command) command.Handler {
-	return func(c *command.Ctx) {
-		call, mark := sentinel.Call{Writer: &c.Writer, Error: c.Error, Now: now()}, c.Mark()
+// isStranger reports whether a client is on another machine, and its user needs no password.
+func isStranger(client *engine.Session) bool {
+	return !client.IsLocal() && client.User.AllowsAnonymous()
+}
+
+// guardUsers keeps a stranger from creating a user with a password, as which it would be trusted.
+func (s *Sentinel) guardUsers() {
+	var setUser engine.Handler
+	setUser = s.srv.OverrideWithSession("acl|setuser", func(client *engine.Session, c *command.Ctx) {
+		if isStranger(client) && s.state.StoresPassword() {
+			c.Error(sentinel.ErrStranger)
+			return
+		}
+		setUser(client, c)
+	})
+}
+
+func (s *Sentinel) handler(run sentinel.Command) engine.Handler {
+	return func(client *engine.Session, c *command.Ctx) {
+		call := sentinel.Call{Writer: &c.Writer, Error: c.Error, Now: now(), Stranger: isStranger(client)}
+		mark := c.Mark()
 		for _, a := range c.Args {
 			call.Args = append(call.Args, string(a))
 		}
