@@ -19,6 +19,7 @@ type Stream struct {
 	replicated  bool       // the dataset has a Lineage
 	offset      int64      // master_repl_offset: bytes appended so far, plus commands counted by Skip
 	backlogSize int64      // repl-backlog-size, in bytes
+	reserved    int64      // see Reserve
 	active      bool       // a backlog exists
 	first       int64      // offset of the oldest retained byte
 	base        int64      // offset of the first byte of blocks[0]
@@ -107,7 +108,7 @@ func (s *Stream) freeBacklog() {
 	if len(s.readers) != 0 {
 		panic("BUG: replication: backlog freed while it has readers")
 	}
-	s.active, s.spare = false, nil
+	s.active, s.spare, s.reserved = false, nil, 0
 	s.setBlocks(nil)
 }
 
@@ -118,6 +119,22 @@ func (s *Stream) Resize(backlogSize int64) {
 	s.trim()
 	s.mu.Unlock()
 }
+
+// Reserve keeps the backlog at no less than size bytes, until it is freed.
+func (s *Stream) Reserve(size int64) {
+	s.mu.Lock()
+	s.reserved = size
+	s.mu.Unlock()
+}
+
+// Size returns the number of bytes up to which the backlog grows.
+func (s *Stream) Size() int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.size()
+}
+
+func (s *Stream) size() int64 { return max(s.backlogSize, s.reserved) }
 
 // ShiftID switches the stream to a new replication ID and keeps the old one as the previous ID. It is called when this
 // server or its master has been promoted.
@@ -218,10 +235,10 @@ func (s *Stream) grow() {
 
 // trim frees the blocks that neither the backlog nor any reader needs.
 func (s *Stream) trim() {
-	if !s.active || s.offset-s.first <= s.backlogSize {
+	if !s.active || s.offset-s.first <= s.size() {
 		return
 	}
-	keepFrom := s.offset - s.backlogSize
+	keepFrom := s.offset - s.size()
 	for _, r := range s.readers {
 		keepFrom = min(keepFrom, r.pos)
 	}

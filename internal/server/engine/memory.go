@@ -83,20 +83,20 @@ const (
 )
 
 // dirtyLimit implements keyspace.Space.DirtyLimit. Reusing resident memory is several times cheaper than getting new
-// pages, so the limit includes whatever is free below plannedMemory.
+// pages, so the limit includes whatever is free below PlannedMemory.
 func (e *Engine) dirtyLimit() int64 {
-	limit := e.plannedMemory()
+	limit := e.PlannedMemory()
 	return max(0, limit-e.UsedMemory()) + max(limit/dirtyDivisor, minDirtyLimit)
 }
 
-// spareInputDivisor is the fraction of plannedMemory that unused input buffers may take. They are not in used_memory.
+// spareInputDivisor is the fraction of PlannedMemory that unused input buffers may take. They are not in used_memory.
 const spareInputDivisor = 32
 
 // SpareInput implements netpoll.Options.SpareInput.
-func (e *Engine) SpareInput() int64 { return e.plannedMemory() / spareInputDivisor }
+func (e *Engine) SpareInput() int64 { return e.PlannedMemory() / spareInputDivisor }
 
-// plannedMemory returns maxmemory or, if that is not set, half of the physical memory.
-func (e *Engine) plannedMemory() int64 {
+// PlannedMemory returns maxmemory or, if that is not set, half of the physical memory.
+func (e *Engine) PlannedMemory() int64 {
 	if limit := e.maxmemory.Load(); limit != 0 {
 		return limit
 	}

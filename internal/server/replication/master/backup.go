@@ -18,6 +18,15 @@ import (
 // rights of a replica instead of REPLREAD.
 const capaBackup = "backup"
 
+// reserveBacklog enlarges the backlog if r is a continuous backup. A replica that overruns the backlog only needs a
+// snapshot, but a backup also loses the history in between. Like the replicas' buffers, the addition evicts no keys.
+func (m *Master) reserveBacklog(r *Replica) {
+	const maxReserve, shareOfMemory = 64 << 20, 16
+	if r.isBackup && !r.rdbOnly && !r.drains {
+		m.changes.Stream.Reserve(min(maxReserve, m.engine.PlannedMemory()/shareOfMemory))
+	}
+}
+
 // fieldEscaper replaces the separators of an INFO field, which a client name may contain.
 var fieldEscaper = strings.NewReplacer(",", "_", "=", "_")
 

@@ -93,7 +93,7 @@ func (m *Master) InfoStream(i *infotext.Writer) {
 	}
 	i.Num("second_repl_offset", second)
 	i.Num("repl_backlog_active", infotext.Flag(st.Active))
-	i.Num("repl_backlog_size", m.cfg.ReplBacklogSize)
+	i.Num("repl_backlog_size", m.changes.Stream.Size())
 	first, length := int64(0), int64(0)
 	if st.Active {
 		first, length = st.First+1, st.Offset-st.First

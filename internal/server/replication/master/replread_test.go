@@ -66,3 +66,18 @@ func TestAnnouncedAddressIsOneField(t *testing.T) {
 		t.Errorf("slave0 has the fields %q", fields)
 	}
 }
+
+// A backup that restarts finds the writes of the meantime, although they exceed repl-backlog-size.
+func TestBacklogGrowsForABackup(t *testing.T) {
+	ts := servertest.Start(t, 1)
+	c := ts.Dial()
+	backup, _ := attachBackup(ts)
+	backup.Conn.Close()
+	c.AwaitField("connected_backups", "0")
+	id := c.InfoField("master_replid")
+	offset, _ := strconv.Atoi(c.InfoField("master_repl_offset"))
+	for range 4 {
+		c.Do("SET", "k", strings.Repeat("v", 1<<20))
+	}
+	dialReader(ts).Want("replread start "+id+" "+strconv.Itoa(offset+1), "CONTINUE "+id)
+}

@@ -56,6 +56,7 @@ func (m *Master) synchronize(r *Replica, c *command.Ctx, from [][]byte) {
 	if r.rdbChannel {
 		r.inheritOptions()
 	}
+	m.reserveBacklog(r)
 	if len(from) == 0 {
 		r.legacySync = true
 	} else {
