@@ -1,6 +1,8 @@
 package compatibility
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -11,6 +13,7 @@ import (
 
 	"filippo.io/age"
 
+	"vermilion/internal/base/formats"
 	"vermilion/test/deploytest"
 	"vermilion/test/oracle"
 )
@@ -54,7 +57,7 @@ func record(t *testing.T, r release, dir string, options ...string) {
 
 func startBackup(t *testing.T, port, dir string, options ...string) (kill func()) {
 	path := filepath.Join(dir, repositoryDir)
-	args := []string{"run", backupHost + ":" + port, path, "--spool", t.TempDir(), "--verify-interval", "0"}
+	args := []string{"run", backupHost + ":" + port, path, "--spool", t.TempDir()}
 	return oracle.Background(t, oracle.ToolCommand(t, "redis-backup", append(args, options...)...))
 }
 
@@ -131,25 +134,44 @@ func TestConversionGoesOnAfterDamage(t *testing.T) {
 	want(t, restored(t, converted), "DBSIZE", strconv.Itoa(3*manyKeys-3))
 }
 
+func TestConversionIncludesTheSpool(t *testing.T) {
+	dir := unpack(t, firstBackups.file("restarted-backup.zip"))
+	path, spool := filepath.Join(dir, repositoryDir), t.TempDir()
+	wantRefusal(t, "has no spool", "redis-backup", "convert", path, t.TempDir(), "--spool", spool)
+
+	// A spool is named after its repository, and has the same layout.
+	hash := sha256.Sum256([]byte(path))
+	waiting := filepath.Join(spool, hex.EncodeToString(hash[:8]), "v1")
+	must(t, os.MkdirAll(waiting, 0o700))
+	must(t, os.Rename(filepath.Join(path, "v1", "log"), filepath.Join(waiting, "log")))
+	converted := t.TempDir()
+	wantParts(t, runBackup(t, "convert", path, converted), "--spool")
+	runBackup(t, "convert", path, converted, "--spool", spool)
+	want(t, restored(t, converted), "DBSIZE", strconv.Itoa(3*manyKeys-3))
+}
+
+func TestRunRefusesAnotherFormat(t *testing.T) {
+	source := backupHost + ":" + start(t, t.TempDir()).Info(t, "tcp_port")
+	earlier := filepath.Join(unpack(t, firstBackups.file("backup.zip")), repositoryDir)
+	wantRefusal(t, "redis-backup convert", "redis-backup", "run", source, earlier, "--spool", t.TempDir())
+
+	newer := filepath.Join(unpack(t, latest.file("backup.zip")), repositoryDir)
+	must(t, os.Rename(filepath.Join(newer, "v1"), filepath.Join(newer, "v"+next(formats.Backup))))
+	wantRefusal(t, refusal, "redis-backup", "run", source, newer, "--spool", t.TempDir())
+}
+
 // writeRestartedBackup writes a repository with three timelines. A new replication ID begins the second, which continues
 // the first. The third follows a restart from an AOF, and has a base of its own.
 func writeRestartedBackup(t *testing.T, _ release, dir string) {
 	n := deploytest.StartNode(t, oracle.Ours(t), "appendonly yes", "appendfsync always")
 	kill := startBackup(t, n.Port, dir)
-	write := func(prefix string) {
-		c := n.Client(t)
-		awaitStored(t, dir, c)
-		setKeys(t, c, prefix)
-		c.Must(t, "DEL", prefix+"0")
-		awaitStored(t, dir, c)
-	}
-	write("first:")
+	writeStored(t, dir, n, "first:")
 	n.Client(t).Must(t, "REPLICAOF", recordedHost, n.Port)
 	n.Client(t).Must(t, "REPLICAOF", "NO", "ONE")
-	write("second:")
+	writeStored(t, dir, n, "second:")
 	n.Kill(t)
 	n.Start(t)
-	write("third:")
+	writeStored(t, dir, n, "third:")
 	kill()
 }
 
@@ -157,6 +179,38 @@ func checkRestartedBackup(t *testing.T, r release, dir string) {
 	path := upgradeRepository(t, r, dir)
 	want(t, restored(t, path), "DBSIZE", strconv.Itoa(3*manyKeys-3))
 	position := logPosition.FindString(runBackup(t, "log", path, "--command", "del", "--key", "second:0"))
+	want(t, restored(t, path, "--before", position), "DBSIZE", strconv.Itoa(2*manyKeys-1))
+}
+
+// writeStored sets manyKeys keys, deletes the first one, and waits until the repository of a fixture has these writes.
+func writeStored(t *testing.T, dir string, n *deploytest.Node, prefix string) {
+	c := n.Client(t)
+	awaitStored(t, dir, c)
+	setKeys(t, c, prefix)
+	c.Must(t, "DEL", prefix+"0")
+	awaitStored(t, dir, c)
+}
+
+// writeCrashedBackup writes a repository in which two timelines fork from the first, because the source has loaded the
+// same RDB file twice. Only version 0 of the format chooses between them.
+func writeCrashedBackup(t *testing.T, _ release, dir string) {
+	n := deploytest.StartNode(t, oracle.Ours(t))
+	kill := startBackup(t, n.Port, dir)
+	writeStored(t, dir, n, "first:")
+	n.Client(t).Must(t, "SAVE")
+	n.Kill(t)
+	n.Start(t)
+	writeStored(t, dir, n, "lost:")
+	n.Kill(t)
+	n.Start(t)
+	writeStored(t, dir, n, "third:")
+	kill()
+}
+
+func checkCrashedBackup(t *testing.T, r release, dir string) {
+	path := upgradeRepository(t, r, dir)
+	want(t, restored(t, path), "EXISTS first:1 third:1", "2")
+	position := logPosition.FindString(runBackup(t, "log", path, "--command", "del", "--key", "lost:0"))
 	want(t, restored(t, path, "--before", position), "DBSIZE", strconv.Itoa(2*manyKeys-1))
 }
 

@@ -42,6 +42,7 @@ var fixtures = []fixture{
 	{"replicated-aof", writeReplicatedAOF, checkReplicatedAOF},
 	{"kept-copies", writeKeptCopies, checkKeptCopies},
 	{"restarted-backup", writeRestartedBackup, checkRestartedBackup},
+	{"crashed-backup", writeCrashedBackup, checkCrashedBackup},
 	{"cluster-backup", writeClusterBackup(false), checkClusterBackup},
 	{"interrupted-cluster-backup", writeClusterBackup(true), checkClusterBackup},
 	{"backup", writeBackup, checkBackup},

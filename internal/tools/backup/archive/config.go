@@ -66,8 +66,8 @@ func (a *Archiver) register(ctx context.Context) error {
 	return err
 }
 
-// loadCatalog lists the repository, and calls syncConfig. It also ends the run if the repository holds another dataset
-// or has lost its configuration, because only an operator can resolve that.
+// loadCatalog lists the repository, and calls syncConfig. It also ends the run if the repository holds another dataset,
+// has lost its configuration, or has a format that keeps the run from registering. Only an operator can resolve that.
 func (a *Archiver) loadCatalog(ctx context.Context) (*repository.Catalog, error) {
 	a.configMu.Lock()
 	defer a.configMu.Unlock()
@@ -76,7 +76,9 @@ func (a *Archiver) loadCatalog(ctx context.Context) (*repository.Catalog, error)
 		a.timelineIDs.noteAll(catalog)
 		err = a.syncConfig(ctx, catalog)
 	}
-	if errors.Is(err, errOtherDataset) || errors.Is(err, repository.ErrNoConfig) {
+	_, isOtherFormat := errors.AsType[*repository.FormatError](err)
+	cannotRegister := isOtherFormat && !a.isRegistered.Load()
+	if cannotRegister || errors.Is(err, errOtherDataset) || errors.Is(err, repository.ErrNoConfig) {
 		a.fail(err)
 	}
 	return catalog, err

@@ -59,12 +59,15 @@ func (r *Repository) Catalog(ctx context.Context) (*Catalog, error) {
 	return c, nil
 }
 
-// CheckFormat returns an error if the listing of a repository or a spool has objects of another version of the format.
+// A FormatError says that a repository or a spool has objects of another version of the format.
+type FormatError struct{ error }
+
+// CheckFormat returns a *FormatError if the listing of a repository or a spool has objects of another version.
 func CheckFormat(entries []store.Entry) error {
 	for _, e := range entries {
 		if version, _, _ := strings.Cut(e.Name, "/"); version != formatDir && namePattern.MatchString(e.Name) {
 			if err := formats.Backup.Check(version[len("v"):]); err != nil {
-				return fmt.Errorf("the objects in %s were %w", version, err)
+				return &FormatError{fmt.Errorf("the objects in %s were %w", version, err)}
 			}
 		}
 	}

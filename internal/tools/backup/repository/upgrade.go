@@ -20,11 +20,11 @@ import (
 // names and headers change, and no key is needed. The differences are:
 //
 //   - A name has a hash of the source in place of LASTWRITE, and that of a base ends with the number of keys.
-//   - An end names no successor.
+//   - Times decide which timeline holds the latest state. An end names no successor, and only overrules them.
 //   - Objects of the kind "slots" say which shard had which slots from some time on. Segments have no slot samples.
 
-var errNeedsConversion = errors.New(`the repository has an earlier format; ` +
-	`"redis-backup convert REPOSITORY NEW-REPOSITORY" copies it into the current one`)
+var errNeedsConversion = &FormatError{errors.New(`the repository has an earlier format; ` +
+	`"redis-backup convert REPOSITORY NEW-REPOSITORY" copies it into the current one`)}
 
 var (
 	oldName = regexp.MustCompile(`^v1/(base|log|fork|end|slots)/([^_/]+(?:_[^_/]+){5})_([0-9a-f]{8})_([^_/]+_[^_/]+)$`)
@@ -82,27 +82,47 @@ func needsConversion(entries []store.Entry) bool {
 	return !slices.ContainsFunc(entries, isCurrentBase) && len(oldObjects(entries)) > 0
 }
 
-// Convert copies the backups of version 0 from a store into r, which must be empty or the result of an earlier call. It
-// returns the number of objects that it has stored. It leaves out damaged objects, and reports them at the end.
-func (r *Repository) Convert(ctx context.Context, from store.Store) (stored int, _ error) {
-	entries, err := from.List(ctx)
-	if err != nil {
-		return 0, fmt.Errorf("list the repository: %w", err)
+// Convert copies the backups of version 0 into r, which must be empty or the result of an earlier call. from is their
+// repository, and its spool if there is one. Convert returns the number of objects that it has stored. It leaves out
+// damaged objects, and reports them at the end.
+func (r *Repository) Convert(ctx context.Context, from ...store.Store) (stored int, _ error) {
+	c := conversion{from: map[string]store.Store{}, to: r}
+	var entries []store.Entry
+	for _, s := range from {
+		listed, err := s.List(ctx)
+		if err != nil {
+			return 0, fmt.Errorf("list the objects: %w", err)
+		}
+		for _, e := range listed {
+			if c.from[e.Name] == nil {
+				c.from[e.Name] = s
+				entries = append(entries, e)
+			}
+		}
 	}
-	c := conversion{from: from, to: r, objects: oldObjects(entries)}
+	c.objects = oldObjects(entries)
 	if len(c.objects) == 0 {
 		return 0, errors.New("the repository does not exist, or has no backup in an earlier format")
 	}
 	if err := c.checkTarget(ctx); err != nil {
 		return 0, err
 	}
+	for _, t := range newOldCatalog(r, c.objects).abandoned() {
+		w := NewWriter(r.store)
+		w.id = t.last().Writer // so that another call stores the same object
+		end := End{Shard: t.last().Shard, Position: Position{t.id, t.tip}, Time: t.tipTime}
+		if _, err := w.PutEnd(ctx, end); err != nil {
+			return stored, fmt.Errorf("retire the timeline %s: %w", t.id, err)
+		}
+		stored++
+	}
 	var faults []error
 	// Bases come last, so that an unfinished copy does not pass for a backup that ends earlier.
-	for _, kind := range []Kind{kindSlots, KindSegment, KindFork, KindEnd, KindBase} {
+	for _, kind := range []Kind{kindSlots, KindSegment, KindFork, KindBase} {
 		for _, o := range c.objects {
 			var err error
 			switch {
-			case o.Kind != kind, kind == KindEnd && !c.hasSuccessor(o):
+			case o.Kind != kind:
 			case kind == kindSlots:
 				err = c.readSlotMap(ctx, o)
 			default:
@@ -121,7 +141,7 @@ func (r *Repository) Convert(ctx context.Context, from store.Store) (stored int,
 }
 
 type conversion struct {
-	from     store.Store
+	from     map[string]store.Store // by the name of an object
 	to       *Repository
 	objects  []oldObject
 	slotMaps []*slotMap // oldest first
@@ -143,12 +163,159 @@ func (c *conversion) checkTarget(ctx context.Context) error {
 	return nil
 }
 
-// hasSuccessor reports whether an end counts, which it does only if its shard has a timeline that goes on.
-func (c *conversion) hasSuccessor(end oldObject) bool {
-	return slices.ContainsFunc(c.objects, func(base oldObject) bool {
-		endsIt := func(o oldObject) bool { return o.Kind == KindEnd && o.ID == base.ID }
-		return base.Kind == KindBase && base.Shard == end.Shard && !slices.ContainsFunc(c.objects, endsIt)
+// oldSlack is how far the newest objects of two timelines may be apart while both count as being written.
+const oldSlack = 15 * time.Second
+
+// An oldCatalog finds the latest state as a restore of version 0 does.
+type oldCatalog struct {
+	*Catalog // without the ends
+	all      []*oldTimeline
+}
+
+type oldTimeline struct {
+	*timeline
+	Period             // in which it was written
+	base     time.Time // of its newest base
+	hasEnded bool
+	sources  []string
+	family   []*oldTimeline // those that forks connect it to, and itself
+}
+
+func newOldCatalog(r *Repository, objects []oldObject) oldCatalog {
+	var recorded []Object
+	sources, ends := map[string][]string{}, map[Position]bool{}
+	for _, o := range objects {
+		if o.Kind == KindEnd {
+			ends[Position{o.ID, o.End}] = true
+		} else if o.Kind != kindSlots {
+			recorded = append(recorded, o.Object)
+			if !slices.Contains(sources[o.ID], o.source) {
+				sources[o.ID] = append(sources[o.ID], o.source)
+			}
+		}
+	}
+	c := oldCatalog{Catalog: r.newCatalog(recorded)}
+	for _, t := range c.timelinesWhere(func(*timeline) bool { return true }) {
+		old := &oldTimeline{timeline: t, Period: oldPeriod(t), sources: sources[t.id]}
+		for _, o := range t.objects {
+			if o.Kind == KindBase {
+				old.base = o.To
+			}
+		}
+		for end := range ends {
+			old.hasEnded = old.hasEnded || (end.ID == t.id && end.Offset >= t.tip)
+		}
+		c.all = append(c.all, old)
+	}
+	slices.SortStableFunc(c.all, func(a, b *oldTimeline) int { return a.From.Compare(b.From) })
+	for _, t := range c.all {
+		related := c.shared(Position{ID: t.id})
+		for _, other := range c.all {
+			if _, ok := related[other.id]; ok {
+				t.family = append(t.family, other)
+			}
+		}
+	}
+	return c
+}
+
+// oldPeriod returns when t was written. If writes that precede a fork from t seem to have arrived long after it, their
+// writer's clock was ahead, and only the fork tells when t ended.
+func oldPeriod(t *timeline) Period {
+	to := t.tipTime
+	for _, fork := range t.forks {
+		isMisdated := func(o Object) bool {
+			arrival := o.From
+			if o.End <= fork.Start {
+				arrival = o.To
+			}
+			return o.Start < fork.Start && !o.CatchUp && arrival.Sub(fork.To) > oldSlack
+		}
+		if fork.Parent == t.id && fork.To.Before(to) && slices.ContainsFunc(t.objects, isMisdated) {
+			to = fork.To
+		}
+	}
+	first := slices.MinFunc(t.objects, func(a, b Object) int { return a.From.Compare(b.From) })
+	return Period{slices.MinFunc([]time.Time{first.From, to}, time.Time.Compare), to}
+}
+
+// abandoned returns the timelines that must be retired, so that the latest state stays the same.
+func (c oldCatalog) abandoned() []*timeline {
+	overall := latestOf(c.all)
+	byShard := map[string][]*oldTimeline{}
+	for _, t := range c.all {
+		for _, shard := range t.shards() {
+			// The latest timeline of all tells whether the source is a cluster.
+			if len(overall) != 1 || slices.Contains(overall[0].shards(), Single) == (shard == Single) {
+				byShard[shard] = append(byShard[shard], t)
+			}
+		}
+	}
+	var latest []*timeline
+	for _, timelines := range byShard {
+		for _, t := range latestOf(timelines) {
+			latest = append(latest, t.timeline)
+		}
+	}
+	return c.timelinesWhere(func(t *timeline) bool {
+		replaces := func(l *timeline) bool {
+			return l.isHead() && c.areRivals(t, l) && (t.isHead() || !c.precedes(t, l))
+		}
+		return !slices.Contains(latest, t) && slices.ContainsFunc(latest, replaces)
 	})
+}
+
+// latestOf returns the one of some timelines that holds the latest state. If two datasets were written at once, it
+// returns all that have not ended. The timelines are ordered by From.
+func latestOf(timelines []*oldTimeline) []*oldTimeline {
+	// An end counts only if its source has an unrelated timeline that goes on.
+	left := slices.DeleteFunc(slices.Clone(timelines), func(t *oldTimeline) bool {
+		return t.hasEnded && slices.ContainsFunc(timelines, func(other *oldTimeline) bool {
+			return !other.hasEnded && !slices.Contains(t.family, other) && overlap(t.sources, other.sources)
+		})
+	})
+	if len(left) == 0 {
+		return nil
+	}
+	newest := slices.MaxFunc(left, func(a, b *oldTimeline) int { return a.To.Compare(b.To) })
+	latest := newest
+	for _, t := range left {
+		switch {
+		case newest.To.Sub(t.To) > oldSlack || t.To.Before(newest.From):
+		case t.conflictsWith(newest):
+			return left
+		case t.From.After(latest.From) && t.To.After(latest.base): // another writer may follow a deposed master
+			latest = t
+		}
+	}
+	return []*oldTimeline{latest}
+}
+
+// conflictsWith reports whether two concurrent timelines belong to different datasets. Two sources can have the same
+// hash, so it is also enough that unrelated timelines of a shard have coexisted for long.
+func (t *oldTimeline) conflictsWith(other *oldTimeline) bool {
+	if slices.Contains(t.family, other) {
+		return false
+	}
+	together := min(t.To.Sub(other.From), t.To.Sub(t.From), other.To.Sub(other.From))
+	if together > 4*oldSlack && overlap(t.shards(), other.shards()) {
+		return true
+	}
+	return !slices.ContainsFunc(t.family, func(a *oldTimeline) bool {
+		return slices.ContainsFunc(other.family, func(b *oldTimeline) bool { return overlap(a.sources, b.sources) })
+	})
+}
+
+// shards returns the shards that the objects of t's family name. Writers may disagree about the name.
+func (t *oldTimeline) shards() (names []string) {
+	for _, relative := range t.family {
+		for _, o := range relative.objects {
+			if !slices.Contains(names, o.Shard) {
+				names = append(names, o.Shard)
+			}
+		}
+	}
+	return names
 }
 
 type oldHeader struct {
@@ -159,7 +326,7 @@ type oldHeader struct {
 
 // scan calls visit for each frame of o, with the reader of its payload. io.EOF ends the scan successfully.
 func (c *conversion) scan(ctx context.Context, o oldObject, visit func(oldHeader, io.Reader) error) error {
-	body, err := c.from.Get(ctx, o.name)
+	body, err := c.from[o.name].Get(ctx, o.name)
 	if err != nil {
 		return err
 	}
