@@ -126,7 +126,7 @@ func TestDiffSeriesPermissions(t *testing.T) {
 // TS.INFO does not reveal that a key that the user may not read is gone.
 func TestDiffSeriesHiddenLinks(t *testing.T) {
 	wantLastReply(t, "+SUM", "TS.CREATE s", "TS.CREATE d", "TS.CREATERULE s d AGGREGATION sum 10", "DEL d",
-		"ACL SETUSER reader on nopass +@all ~s", "AUTH reader any", "TS.INFO s")
+		"ACL SETUSER reader on nopass +@all ~s %W~d", "AUTH reader any", "TS.INFO s")
 }
 
 // ts-libmr-protocol can be changed at run time.

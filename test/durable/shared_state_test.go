@@ -211,8 +211,9 @@ func TestNoRestartChangesTheGroup(t *testing.T) {
 		g.Must(t, "ACL", "SETUSER", "app", "on", ">pw")
 		g.Must(t, "CONFIG", "SET", "maxmemory", "200mb")
 		digest := string(g.Must(t, "ACL", "DIGEST").Text)
+		g.Nodes[0].LacksPassword = true
 		for i, args := range [][]string{
-			{"--requirepass", ""},
+			nil,
 			{"--requirepass", "other", "--maxmemory", "10mb"},
 			{"--user", "app", "on", "nopass", "--user", "intruder", "on", "nopass", "+@all"},
 		} {

@@ -176,12 +176,13 @@ func TestFoundersMustHaveTheSameUsers(t *testing.T) {
 		options := grouptest.Options{Password: "pw", Args: []string{"--raft-join-token", firstToken}}
 		g := grouptest.New(t, simulated.In(w, options))
 		careless := g.Nodes[0]
-		careless.Args = []string{"--requirepass", ""}
+		careless.LacksPassword = true
 		startAll(t, g)
 		for _, n := range g.Others(careless) {
 			awaitProblem(t, n, "requirepass and the ACL users must be the same")
 			wantJoining(t, n)
 		}
+		careless.LacksPassword = false
 		restart(t, careless)
 		g.AwaitHealthy(t)
 	})

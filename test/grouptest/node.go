@@ -19,6 +19,8 @@ type Node struct {
 	ProxyAddr, SentinelAddr, MetricsAddr string
 	// Args are options for the next start of this node. They override all others.
 	Args []string
+	// LacksPassword leaves out Options.Password at the next start.
+	LacksPassword bool
 	// Machine runs the node's server.
 	Machine Machine
 	// Process is the latest real process. It is nil before the first start, and on any other Platform.
@@ -70,7 +72,7 @@ func (n *Node) launch() error {
 	if timeout := options.ElectionTimeout; timeout != 0 {
 		args = append(args, "--raft-election-timeout", strconv.FormatInt(timeout.Milliseconds(), 10))
 	}
-	if options.Password != "" {
+	if options.Password != "" && !n.LacksPassword {
 		args = append(args, "--requirepass", options.Password)
 	}
 	if options.ClientPorts {
