@@ -28,6 +28,7 @@ var pageSections = []section{
 	{"idle", measureIdle},
 	{"compression", measureCompression},
 	{"commands", measureCommands},
+	{"journal", measureJournal},
 	{"apps", measureApps},
 	{"tls", measureTLS},
 	{"loops", measureLoops},
