@@ -222,6 +222,9 @@ func TestDirectives(t *testing.T) {
 		{Words: []string{"mod.opt", "1", "2"}, Line: 4, Text: "mod.opt 1 2"},
 		{Words: []string{"sentinel", "Monitor", "m", "h", "1", "2"}, Line: 6, Text: "sentinel  Monitor m h 1 2"},
 	}
+	for i, d := range want {
+		want[i].Place = place{path, d.Line}.String()
+	}
 	if diff := cmp.Diff(want, c.Directives); diff != "" {
 		t.Errorf("directives (-want +got):\n%s", diff)
 	}

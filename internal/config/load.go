@@ -20,6 +20,7 @@ type Directive struct {
 	Words []string // the first word is in lower case
 	Line  int      // 1-based line number within its file
 	Text  string   // as written, without surrounding white space
+	Place string   // such as "line 2 of a.conf"
 
 	Included bool // the line is in an included file
 }
@@ -285,7 +286,7 @@ func (l *loader) applyLine(line string, number int) error {
 	if e := l.c.lookup(words[0]); e != nil {
 		return l.applyParam(e.Param, words[1:])
 	}
-	return l.applyDirective(Directive{words, number, line, l.depth > 0})
+	return l.applyDirective(Directive{words, number, line, l.at.String(), l.depth > 0})
 }
 
 // applyParam applies a line that sets the parameter p.

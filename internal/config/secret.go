@@ -15,16 +15,40 @@ import (
 type secretParam struct {
 	name        string
 	value, file *string
+	external    *[]Pair // the values that are kept outside the configuration
 }
+
+// A Secret is like a parameter with a "-file" counterpart, for a value that is not part of Config, such as a password
+// that a Sentinel logs in with. In the methods of Config, name is the directive that gives the value.
+type Secret struct {
+	Value, File string
+	external    []Pair
+}
+
+func (s *Secret) param(name string) secretParam {
+	return secretParam{name, &s.Value, &s.File, &s.external}
+}
+
+// LoadSecret sets a secret from its file, if it has one. The origins describe the lines that have given the value and
+// the file, for errors.
+func (c *Config) LoadSecret(name string, s *Secret, valueOrigin, fileOrigin string) error {
+	return c.loadSecret(s.param(name), valueOrigin, fileOrigin)
+}
+
+// SecretChanged must be called after a command has set the value of a secret.
+func (c *Config) SecretChanged(name string, s *Secret) { c.secretChanged(s.param(name)) }
+
+// Stored returns what is to be written to the configuration file: the value or the file, not both.
+func (s *Secret) Stored(name string) (value, file string) { return s.param(name).stored() }
 
 func (c *Config) secrets() []secretParam {
 	return []secretParam{
-		{"requirepass", &c.Requirepass, &c.RequirepassFile},
-		{"masterauth", &c.Masterauth, &c.MasterauthFile},
-		{"raft-join-token", &c.RaftJoinToken, &c.RaftJoinTokenFile},
-		{"tls-key-file-pass", &c.TlsKeyFilePass, &c.TlsKeyFilePassFile},
-		{"tls-alt-key-file-pass", &c.TlsAltKeyFilePass, &c.TlsAltKeyFilePassFile},
-		{"tls-client-key-file-pass", &c.TlsClientKeyFilePass, &c.TlsClientKeyFilePassFile},
+		{"requirepass", &c.Requirepass, &c.RequirepassFile, &c.external},
+		{"masterauth", &c.Masterauth, &c.MasterauthFile, &c.external},
+		{"raft-join-token", &c.RaftJoinToken, &c.RaftJoinTokenFile, &c.external},
+		{"tls-key-file-pass", &c.TlsKeyFilePass, &c.TlsKeyFilePassFile, &c.external},
+		{"tls-alt-key-file-pass", &c.TlsAltKeyFilePass, &c.TlsAltKeyFilePassFile, &c.external},
+		{"tls-client-key-file-pass", &c.TlsClientKeyFilePass, &c.TlsClientKeyFilePassFile, &c.external},
 	}
 }
 
@@ -54,12 +78,9 @@ type givenPassword struct {
 func (l *loader) loadSecrets() error {
 	c := l.c
 	for _, s := range c.secrets() {
-		if *s.file != "" {
-			if err := c.loadSecret(s, l.origin(s.name), l.origin(s.name+"-file")); err != nil {
-				return err
-			}
+		if err := c.loadSecret(s, l.origin(s.name), l.origin(s.name+"-file")); err != nil {
+			return err
 		}
-		c.warnAboutEnds(s)
 	}
 	name := "requirepass"
 	if c.RequirepassFile != "" {
@@ -92,8 +113,12 @@ func (l *loader) notePassword(p *Param) {
 // origin describes the last line that has set a parameter.
 func (l *loader) origin(name string) string { return fmt.Sprintf("%s (%s)", name, l.setAt[name]) }
 
-// loadSecret sets a secret from its file. The origins name the two in errors.
+// loadSecret sets a secret from its file, if it has one. The origins name the two in errors.
 func (c *Config) loadSecret(s secretParam, valueOrigin, fileOrigin string) error {
+	if *s.file == "" {
+		c.warnAboutEnds(s)
+		return nil
+	}
 	value, err := c.readSecret(*s.file)
 	if err != nil {
 		return fmt.Errorf("%s: can't read %s: %s", fileOrigin, *s.file, logfile.Strerror(err))
@@ -102,7 +127,7 @@ func (c *Config) loadSecret(s secretParam, valueOrigin, fileOrigin string) error
 		return fmt.Errorf("%s and %s give different values; remove one of them", valueOrigin, fileOrigin)
 	}
 	*s.value = value
-	c.noteExternal(s.name, value)
+	s.noteExternal()
 	return nil
 }
 
@@ -118,17 +143,16 @@ func (c *Config) readSecret(path string) (string, error) {
 func (c *Config) loadPasswordVariables() error {
 	password, path := os.Getenv("REDIS_PASSWORD"), os.Getenv("REDIS_PASSWORD_FILE")
 	origin := "REDIS_PASSWORD"
-	s := secretParam{"requirepass", &password, &path}
+	s := secretParam{"requirepass", &password, &path, &c.external}
+	if err := c.loadSecret(s, origin, "REDIS_PASSWORD_FILE"); err != nil {
+		return err
+	}
 	if path != "" {
-		if err := c.loadSecret(s, origin, "REDIS_PASSWORD_FILE"); err != nil {
-			return err
-		}
 		origin = "REDIS_PASSWORD_FILE"
 	}
 	if password != "" {
 		c.Requirepass, c.password = password, givenPassword{value: password, origin: origin, fromVariable: true}
-		c.noteExternal(s.name, password)
-		c.warnAboutEnds(s)
+		s.noteExternal()
 	}
 	return nil
 }
@@ -137,16 +161,21 @@ func (c *Config) loadPasswordVariables() error {
 func (c *Config) addSecretHooks() {
 	for _, s := range c.secrets() {
 		c.OnChange(func() error {
-			c.warnAboutEnds(s)
-			// To change a secret without a restart, an operator edits its file and then sets the same value.
-			if *s.file == "" {
-				return nil
-			}
-			if value, err := c.readSecret(*s.file); err == nil && value == *s.value {
-				c.noteExternal(s.name, value)
-			}
+			c.secretChanged(s)
 			return nil
 		}, s.name)
+	}
+}
+
+// secretChanged checks whether a new value is in the secret's file. To change a secret without a restart, an operator
+// edits its file and then sets the same value.
+func (c *Config) secretChanged(s secretParam) {
+	c.warnAboutEnds(s)
+	if *s.file == "" {
+		return
+	}
+	if value, err := c.readSecret(*s.file); err == nil && value == *s.value {
+		s.noteExternal()
 	}
 }
 
@@ -159,11 +188,21 @@ func (c *Config) warnAboutEnds(s secretParam) {
 	}
 }
 
-// noteExternal records that a value of a secret is kept outside the configuration.
-func (c *Config) noteExternal(name, value string) {
-	if secret := (Pair{name, value}); !slices.Contains(c.external, secret) {
-		c.external = append(slices.Clip(c.external), secret) // copies of c share the old list
+// noteExternal records that the current value of a secret is kept outside the configuration.
+func (s secretParam) noteExternal() {
+	if !s.isExternal() {
+		*s.external = append(slices.Clip(*s.external), Pair{s.name, *s.value}) // copies share the old list
 	}
+}
+
+func (s secretParam) isExternal() bool { return slices.Contains(*s.external, Pair{s.name, *s.value}) }
+
+// stored returns what is to be written to the configuration file: the value or the file, not both.
+func (s secretParam) stored() (value, file string) {
+	if s.isExternal() {
+		return "", *s.file
+	}
+	return *s.value, ""
 }
 
 // PasswordIsExternal reports whether requirepass has come from a file of its own or from the environment. Neither it
@@ -189,11 +228,7 @@ func (c *Config) PasswordOrigin() (origin string, yields bool) {
 func (c *Config) withoutExternalSecrets() *Config {
 	d := c.Copy()
 	for _, s := range d.secrets() {
-		if slices.Contains(c.external, Pair{s.name, *s.value}) {
-			*s.value = ""
-		} else {
-			*s.file = ""
-		}
+		*s.value, *s.file = s.stored()
 	}
 	return d
 }

@@ -17,8 +17,8 @@ const (
 	peerPassword   = "password-of-the-sentinels"
 )
 
-// startProtected starts a master and a replica with a password, and Sentinels that store it but have none of their own.
-func startProtected(t *testing.T, w *world.World, sentinelConfig ...string) *replicated.Set {
+// startProtectedServers starts a master and a replica with a password.
+func startProtectedServers(t *testing.T, w *world.World) *replicated.Set {
 	t.Helper()
 	login := "requirepass " + serverPassword + "\nmasterauth " + serverPassword
 	master := replicated.StartServer(w, "master", login)
@@ -26,6 +26,13 @@ func startProtected(t *testing.T, w *world.World, sentinelConfig ...string) *rep
 	master.Password, replica.Password = serverPassword, serverPassword
 	set := replicated.Of(t, w, master, replica)
 	set.AwaitMaster()
+	return set
+}
+
+// startProtected starts a master and a replica with a password, and Sentinels that store it but have none of their own.
+func startProtected(t *testing.T, w *world.World, sentinelConfig ...string) *replicated.Set {
+	t.Helper()
+	set := startProtectedServers(t, w)
 	set.StartSentinels(3, append(sentinelConfig, "sentinel auth-pass main "+serverPassword)...)
 	return set
 }

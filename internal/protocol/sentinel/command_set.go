@@ -49,7 +49,8 @@ var options = []option{
 		return s.setScript(&m.reconfigScript, "client-reconfig-script", a[0], errReconfigScript)
 	}},
 	{"auth-pass", 1, func(s *Sentinel, m *master, a []string) string {
-		m.password = a[0]
+		m.password.Value = a[0]
+		s.env.SecretChanged(authPass, &m.password)
 		s.disconnectServers(m)
 		return ""
 	}},
@@ -177,8 +178,8 @@ var settingsByName = []setting{
 		}},
 	{"sentinel-user", func(t *settings) string { return t.user },
 		func(t *settings, v string) string { t.user = v; return "" }},
-	{"sentinel-pass", func(t *settings) string { return t.password },
-		func(t *settings, v string) string { t.password = v; return "" }},
+	{"sentinel-pass", func(t *settings) string { return t.password.Value },
+		func(t *settings, v string) string { t.password.Value = v; return "" }},
 	{"loglevel", func(t *settings) string { return t.logLevel.String() },
 		func(t *settings, v string) string {
 			var ok bool
@@ -251,6 +252,9 @@ func (s *Sentinel) changeSettings(c *Call, pairs []string) {
 	}
 	if changed.logLevel != s.settings.logLevel {
 		s.env.SetLogLevel(changed.logLevel)
+	}
+	if seen["sentinel-pass"] {
+		s.env.SecretChanged(sentinelPass, &changed.password)
 	}
 	s.settings = changed
 	s.saveAndReply(c)

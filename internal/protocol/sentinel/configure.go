@@ -44,7 +44,11 @@ var directives = []directive{
 		return nil
 	}},
 	{"sentinel-pass", 1, 1, global, func(s *Sentinel, _ *master, a []string) error {
-		s.settings.password = a[0]
+		s.settings.password.Value = a[0]
+		return nil
+	}},
+	{"sentinel-pass-file", 1, 1, global, func(s *Sentinel, _ *master, a []string) error {
+		s.settings.password.File = a[0]
 		return nil
 	}},
 	{"current-epoch", 1, 1, global, func(s *Sentinel, _ *master, a []string) error {
@@ -92,7 +96,14 @@ var directives = []directive{
 		m.reconfigScript = a[0]
 		return s.checkExecutable(a[0], errReconfigScript)
 	}},
-	{"auth-pass", 1, 1, perMaster, func(_ *Sentinel, m *master, a []string) error { m.password = a[0]; return nil }},
+	{"auth-pass", 1, 1, perMaster, func(_ *Sentinel, m *master, a []string) error {
+		m.password.Value = a[0]
+		return nil
+	}},
+	{"auth-pass-file", 1, 1, perMaster, func(_ *Sentinel, m *master, a []string) error {
+		m.password.File = a[0]
+		return nil
+	}},
 	{"auth-user", 1, 1, perMaster, func(_ *Sentinel, m *master, a []string) error { m.user = a[0]; return nil }},
 	{"config-epoch", 1, 1, perMaster, func(s *Sentinel, m *master, a []string) error {
 		m.configEpoch = epoch(a[0])
@@ -204,6 +215,9 @@ func (s *Sentinel) Load(lines []config.Directive) error {
 				return &config.FileError{Line: line.Line, Text: line.Text, Reason: err.Error()}
 			}
 		}
+	}
+	if err := s.loadSecrets(lines); err != nil {
+		return &config.FileError{Reason: err.Error()} // without the line, which may show a password
 	}
 	return nil
 }

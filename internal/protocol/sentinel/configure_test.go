@@ -58,7 +58,7 @@ sentinel config-epoch m 9
 sentinel rename-command m CONFIG "my config"
 `
 	s := load(t, text)
-	if m := s.masters[0]; m.password != `a b"c` || s.epoch != 9 || m.command("config") != "my config" || len(m.replicas) != 1 || len(m.sentinels) != 1 {
+	if m := s.masters[0]; m.password.Value != `a b"c` || s.epoch != 9 || m.command("config") != "my config" || len(m.replicas) != 1 || len(m.sentinels) != 1 {
 		t.Errorf("read as %+v", m)
 	}
 	once := config.RewriteText(text, s.Rewrite)

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"vermilion/internal/base/logfile"
+	"vermilion/internal/config"
 )
 
 // kind is the role that this Sentinel expects of an instance, regardless of the role that the instance reports.
@@ -83,7 +84,8 @@ type master struct {
 	quorum             int
 	parallelSyncs      int
 	failoverTimeout    int64 // ms
-	user, password     string
+	user               string
+	password           config.Secret
 	notificationScript string
 	reconfigScript     string
 	// rebootDownAfter is how long the master may take to answer after a restart before it is marked down, in ms. 0

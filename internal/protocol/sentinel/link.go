@@ -186,7 +186,7 @@ func (s *Sentinel) reconnect(i *instance) {
 func (s *Sentinel) dial(i *instance, purpose string) *Conn {
 	c := &Conn{link: i.link}
 	s.env.Dial(c, i.addr.IP, i.addr.Port)
-	user, password := i.master.user, i.master.password
+	user, password := i.master.user, i.master.password.Value
 	if i.kind == sentinelKind {
 		user, password = s.peerLogin()
 	}

@@ -2,13 +2,14 @@ package sentinel
 
 import (
 	"fmt"
+	"strings"
 
 	"vermilion/internal/base/words"
 	"vermilion/internal/config"
 )
 
 // Rewrite writes the settings and the state as configuration directives, from which Load restores the same Sentinel.
-// The directives are the same as Redis's.
+// The directives are the same as Redis's, apart from those that name the file of a password.
 func (s *Sentinel) Rewrite(w *config.Rewriter) {
 	out := directiveWriter{w}
 	out.always("myid", s.ID)
@@ -26,7 +27,7 @@ func (s *Sentinel) Rewrite(w *config.Rewriter) {
 		out.always("announce-port", s.settings.announcePort)
 	}
 	out.ifNotEmpty("sentinel-user", s.settings.user)
-	out.ifNotEmpty("sentinel-pass", s.settings.password)
+	out.secret(sentinelPass, &s.settings.password)
 	// mark all sentinel directives as handled, so that lines not written above are removed from the file
 	for _, d := range directives {
 		w.Processed("sentinel " + d.name)
@@ -48,7 +49,7 @@ func (s *Sentinel) rewriteMaster(out directiveWriter, m *master) {
 	}
 	out.ifNotEmpty("notification-script", m.notificationScript, m.name)
 	out.ifNotEmpty("client-reconfig-script", m.reconfigScript, m.name)
-	out.ifNotEmpty("auth-pass", m.password, m.name)
+	out.secret(authPass, &m.password, m.name)
 	out.ifNotEmpty("auth-user", m.user, m.name)
 	if m.rebootDownAfter != 0 {
 		out.always("master-reboot-down-after-period", m.name, m.rebootDownAfter)
@@ -95,6 +96,14 @@ func (l directiveWriter) ifNotEmpty(name, value string, leadingArgs ...any) {
 	if value != "" {
 		l.always(name, append(leadingArgs, value)...)
 	}
+}
+
+// secret writes the directive with a password, or the one that names its file.
+func (l directiveWriter) secret(name string, secret *config.Secret, leadingArgs ...any) {
+	value, file := secret.Stored(name)
+	keyword := strings.TrimPrefix(name, "sentinel ")
+	l.ifNotEmpty(keyword, value, leadingArgs...)
+	l.ifNotEmpty(keyword+"-file", file, leadingArgs...)
 }
 
 func yesOrNo(b bool) string {

@@ -33,6 +33,10 @@ type Env interface {
 	LogLevel() config.Loglevel
 	SetLogLevel(level config.Loglevel)
 
+	// LoadSecret and SecretChanged act as the methods of config.Config. They may read the secret's file.
+	LoadSecret(name string, secret *config.Secret, valueOrigin, fileOrigin string) error
+	SecretChanged(name string, secret *config.Secret)
+
 	// Start runs a script. Env calls Sentinel.ScriptEnded when the script exits.
 	Start(argv []string) (pid int, err error)
 	Kill(pid int)
@@ -75,9 +79,10 @@ const idLength = 40
 
 // settings are the configuration directives that apply to all masters.
 type settings struct {
-	announceIP        string // if "", the local address of each connection is announced
-	announcePort      int    // if 0, Sentinel.Port is announced
-	user, password    string // credentials for other Sentinels; an empty password means Sentinel.Password
+	announceIP        string        // if "", the local address of each connection is announced
+	announcePort      int           // if 0, Sentinel.Port is announced
+	user              string        // for other Sentinels
+	password          config.Secret // for other Sentinels; if empty, Sentinel.Password is used
 	resolveHostnames  bool
 	announceHostnames bool
 	denyScripts       bool // SENTINEL SET may not change scripts

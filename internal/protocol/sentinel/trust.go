@@ -10,10 +10,10 @@ const ErrStranger = "NOPERM This Sentinel stores a password, so it accepts this 
 
 // peerLogin returns the credentials for other Sentinels.
 func (s *Sentinel) peerLogin() (user, password string) {
-	if s.settings.password == "" {
+	if s.settings.password.Value == "" {
 		return "", s.Password
 	}
-	return s.settings.user, s.settings.password
+	return s.settings.user, s.settings.password.Value
 }
 
 func (s *Sentinel) hasPeerPassword() bool {
@@ -24,7 +24,7 @@ func (s *Sentinel) hasPeerPassword() bool {
 // StoresPassword reports whether the Sentinel logs in anywhere.
 func (s *Sentinel) StoresPassword() bool {
 	for _, m := range s.masters {
-		if m.password != "" {
+		if m.password.Value != "" {
 			return true
 		}
 	}
@@ -55,7 +55,7 @@ func (s *Sentinel) applyUntrustedHello(h hello) (sender *instance) {
 			return nil
 		}
 	}
-	if m.password != "" || s.hasPeerPassword() {
+	if m.password.Value != "" || s.hasPeerPassword() {
 		isKnown := s.isKnownAs(&m.instance, &h.masterHost, h.masterPort)
 		for _, r := range m.replicas {
 			isKnown = isKnown || s.isKnownAs(r, &h.masterHost, h.masterPort)

@@ -267,6 +267,9 @@ func (e env) Crash()                        {}
 func (e env) LogLevel() config.Loglevel     { return config.LogNotice }
 func (e env) SetLogLevel(config.Loglevel)   {}
 
+func (e env) LoadSecret(string, *config.Secret, string, string) error { return nil }
+func (e env) SecretChanged(string, *config.Secret)                    {}
+
 func (e env) Save() {
 	m, text := e.m, config.RewriteText(e.m.file, e.m.s.Rewrite)
 	takes := 1 + m.w.Rand.IntN(10)

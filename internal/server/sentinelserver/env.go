@@ -32,6 +32,16 @@ func (s *Sentinel) SetLogLevel(level config.Loglevel) {
 	}
 }
 
+// LoadSecret implements sentinel.Env.
+func (s *Sentinel) LoadSecret(name string, secret *config.Secret, valueOrigin, fileOrigin string) error {
+	return s.cfg.LoadSecret(name, secret, valueOrigin, fileOrigin)
+}
+
+// SecretChanged implements sentinel.Env.
+func (s *Sentinel) SecretChanged(name string, secret *config.Secret) {
+	s.cfg.SecretChanged(name, secret)
+}
+
 // Start implements sentinel.Env.
 func (s *Sentinel) Start(argv []string) (pid int, err error) {
 	cmd := &exec.Cmd{Path: argv[0], Args: argv, Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
