@@ -108,7 +108,8 @@ func (s *Stream) freeBacklog() {
 	if len(s.readers) != 0 {
 		panic("BUG: replication: backlog freed while it has readers")
 	}
-	s.active, s.spare, s.reserved = false, nil, 0
+	s.active = false
+	s.spare, s.reserved = nil, 0
 	s.setBlocks(nil)
 }
 
