@@ -246,7 +246,7 @@ func (l *loader) applyValkeyDefaults() {
 func (l *loader) check() error {
 	c := l.c
 	if c.Logfile != "" {
-		f, err := c.FS().OpenFile(c.Resolve(c.Logfile), os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
+		f, err := c.FS().OpenFile(c.Resolve(c.Logfile), os.O_APPEND|os.O_CREATE|os.O_WRONLY, logfile.FileMode)
 		if err != nil {
 			return &FileError{Reason: "Can't open the log file: " + logfile.Strerror(err)}
 		}

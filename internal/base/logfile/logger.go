@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/words"
 )
 
@@ -133,8 +134,11 @@ func (l *Logger) write(level Level, line []byte, text string) {
 	}
 }
 
+// FileMode is the mode of a new log file. A log can hold user data, such as the arguments of a command that crashed.
+const FileMode = fsys.DataFileMode
+
 func openFile(path string) (*os.File, error) {
-	return os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, 0o666)
+	return os.OpenFile(path, os.O_APPEND|os.O_CREATE|os.O_WRONLY, FileMode)
 }
 
 // truncateAtNUL truncates text at its first zero byte, as C would.
