@@ -11,11 +11,21 @@ import (
 
 // bestReplica returns the replica to promote, or nil if none is eligible. forced is true for SENTINEL FAILOVER.
 func (s *Sentinel) bestReplica(m *master, forced bool) *instance {
+	if r := m.bestOf(func(r *instance) bool { return s.isSuccessor(r) && s.refusal(r) == "" }); r != nil {
+		return r
+	}
 	best := m.bestOf(func(r *instance) bool { return s.refusal(r) == "" })
 	if best == nil && forced && m.down { // the operator has decided that poor data is better than none
 		return m.bestOf(func(r *instance) bool { return s.whyUnavailable(r) == "" })
 	}
 	return best
+}
+
+// isSuccessor reports whether a listed replica has swapped roles with its master.
+func (s *Sentinel) isSuccessor(r *instance) bool {
+	m := r.master
+	return m.role == replicaKind && r.role == masterKind && r.infoAt >= m.roleSince &&
+		s.matchesAddr(r.addr, m.report.masterHost, m.report.masterPort)
 }
 
 // bestOf returns the best of the eligible replicas, or nil.

@@ -17,10 +17,15 @@ import (
 // The master pauses writes, waits until the replica has caught up, and swaps roles with it. The Sentinel then
 // disconnects the clients, which discover the new master. No client loses a write or gets an error reply.
 //
-// A master that lacks these commands, or denies them to the Sentinel's user, is demoted instead; see demotion.go.
+// A master that lacks these commands, denies them to the Sentinel's user or aborts FAILOVER is demoted instead; see
+// demotion.go. If this Sentinel fails, the others finish the failover; see hasSteppedDown.
 
 // cancelTime is how long the two servers may take to report their roles after FAILOVER ABORT, in ms.
 const cancelTime = 1000
+
+// switchoverTime returns how long a master may hold back writes for its replica, in ms. The other Sentinels count that
+// time toward down-after-milliseconds, and would then promote the replica without the writes that it lacks.
+func (m *master) switchoverTime() int64 { return max(1, min(m.failoverTimeout, m.downAfter/2)) }
 
 // isCoordinating reports whether a coordinated failover has begun, and the replica is not a master yet.
 func (m *master) isCoordinating() bool {
@@ -55,10 +60,22 @@ func (s *Sentinel) requestSwitchover(m *master) {
 	p := m.failover.promoted
 	host, isOnline := s.onlineHost(p)
 	if !isOnline {
-		s.refuseSwitchover(m, p.name+" is not one of its synchronized replicas")
+		// A master that aborts FAILOVER may disconnect its replicas, which then need a moment to return.
+		if !m.failover.masterAborted || s.now-m.failover.since > s.maxSilence() {
+			s.refuseSwitchover(m, p.name+" is not one of its synchronized replicas")
+		}
 		return
 	}
-	ms := strconv.FormatInt(m.failoverTimeout, 10)
+	if m.failover.masterAborted {
+		s.setFailoverState(m, waitPromotion)
+		s.demote(m, "has aborted FAILOVER (its replica lags, or it lacks masterauth)")
+		return
+	}
+	pause := m.switchoverTime()
+	if !m.failover.forced { // their votes hold the other Sentinels back
+		pause = m.failoverTimeout
+	}
+	ms := strconv.FormatInt(pause, 10)
 	s.send(i, c, nil, "MULTI")
 	s.send(i, c, nil, "CLIENT", "PAUSE", ms, "WRITE")
 	s.send(i, c, nil, "FAILOVER", "TO", host, strconv.Itoa(p.addr.Port), "TIMEOUT", ms)
@@ -83,7 +100,7 @@ func (s *Sentinel) handleSwitchoverReply(m *master, v resp.Value) {
 		return
 	}
 	if v.IsError() && strings.HasPrefix(v.Str, "EXECABORT") {
-		s.demote(m)
+		s.demote(m, "refuses FAILOVER or CLIENT PAUSE (allow +failover +client|pause +client|unpause)")
 		return
 	}
 	for _, e := range append(v.Elems, v) {
@@ -96,12 +113,20 @@ func (s *Sentinel) handleSwitchoverReply(m *master, v resp.Value) {
 	m.failover.accepted = true
 }
 
-// checkSwitchover ends a coordinated failover if the master's INFO shows that the master has aborted it.
+// checkSwitchover acts if the master's INFO shows that it has aborted FAILOVER. Unless the replica has failed or the
+// time is up, the master is then demoted, for which it need not log in at the replica.
 func (s *Sentinel) checkSwitchover(m *master) {
-	if m.awaitingSwitchover() && m.failover.accepted && m.role == masterKind && m.report.failover == noSwitchover {
-		s.send(&m.instance, m.link.commands, nil, "CLIENT", "UNPAUSE")
-		s.refuseSwitchover(m, "it has aborted FAILOVER")
+	f := &m.failover
+	if !m.awaitingSwitchover() || !f.accepted || m.role != masterKind || m.report.failover != noSwitchover {
+		return
 	}
+	s.send(&m.instance, m.link.commands, nil, "CLIENT", "UNPAUSE")
+	if f.abortSent || s.refusal(f.promoted) != "" {
+		s.refuseSwitchover(m, "it has aborted FAILOVER")
+		return
+	}
+	f.accepted, f.masterAborted = false, true
+	s.setFailoverState(m, sendPromotion)
 }
 
 // refuseSwitchover ends a coordinated failover that has left the roles as they were. A new failover may start without
@@ -112,10 +137,9 @@ func (s *Sentinel) refuseSwitchover(m *master, reason string) {
 	s.abortWithoutDelay(m, "-failover-abort-master-refused")
 }
 
-// cancelSwitchover sends FAILOVER ABORT to a master that has not switched roles in time. The master's own timeout
-// expires slightly later than the Sentinel's, so the switch may still happen before the command arrives.
-// cancelSwitchover therefore does not end the failover. It requests INFO from the master and the selected replica, and
-// abortIfLate ends the failover once both have had time to report their roles.
+// cancelSwitchover sends FAILOVER ABORT to a master that has not switched roles in time. The switch may still happen
+// before the command arrives, so cancelSwitchover does not end the failover. It requests INFO from the master and the
+// selected replica, and abortIfLate ends the failover once both have had time to report their roles.
 func (s *Sentinel) cancelSwitchover(m *master) {
 	m.failover.abortSent = true
 	if c := m.link.commands; c != nil {

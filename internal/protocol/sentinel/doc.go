@@ -46,6 +46,7 @@
 //   - A failover starts only once there is a replica to promote, and the log says what speaks against each
 //     (candidates.go). A master can ask to be replaced (yield.go).
 //   - SENTINEL FAILOVER lets a master that answers hand over all its writes (coordinated.go).
+//   - A master that reports itself as a replica counts as down sooner (see hasSteppedDown).
 //   - If the promoted replica fails before the other replicas follow it, the failover ends at once, so that a new
 //     failover can replace that replica.
 package sentinel

@@ -31,15 +31,15 @@ func (s *Sentinel) checkObjectivelyDown(m *master) {
 	}
 }
 
-// queryOtherSentinels sends IS-MASTER-DOWN-BY-ADDR to the other Sentinels while the master is down or a coordinated
-// failover is in progress. During a failover the command also requests their votes. The command is sent at most once
-// per askPeriod, unless force is true.
+// queryOtherSentinels sends IS-MASTER-DOWN-BY-ADDR to the other Sentinels while the master is down or a failover with
+// the option COORDINATED is in progress. During a failover the command also requests their votes. The command is sent
+// at most once per askPeriod, unless force is true.
 func (s *Sentinel) queryOtherSentinels(m *master, force bool) {
 	for _, o := range m.sentinels {
 		if s.now-o.masterDownAt > 5*s.timing[askPeriod] { // the last answer has expired
 			o.masterDown, o.vote.leader = false, ""
 		}
-		matters := m.down || m.failover.coordinated
+		matters := m.down || (m.failover.coordinated && !m.failover.forced)
 		if !matters || o.link.broken || (!force && s.now-o.masterDownAt < s.timing[askPeriod]) {
 			continue
 		}

@@ -17,10 +17,11 @@ type failover struct {
 	forced    bool      // started by SENTINEL FAILOVER, so it needs no votes
 	promoted  *instance // the replica selected for promotion, or nil
 
-	coordinated bool // the master takes part; see coordinated.go
-	demoted     bool // the master was sent SLAVEOF; see demotion.go
-	abortSent   bool // the master was sent FAILOVER ABORT
-	accepted    bool // the master has accepted the FAILOVER command
+	coordinated   bool // the master takes part; see coordinated.go
+	demoted       bool // the master was sent SLAVEOF; see demotion.go
+	abortSent     bool // the master was sent FAILOVER ABORT
+	accepted      bool // the master has accepted the FAILOVER command
+	masterAborted bool // the master has aborted that command by itself
 
 	delayLogged    int64  // the value of startedAt for which the delay was last logged
 	blockedAt      int64  // when an attempt last had to wait for a candidate
@@ -103,7 +104,7 @@ func (s *Sentinel) startFailover(m *master) {
 // abort ends a failover before the selected replica has been promoted.
 func (s *Sentinel) abort(m *master, event string) {
 	s.instanceEvent(logfile.Warning, event, &m.instance)
-	s.endDemotion(m, Addr{})
+	s.endDemotion(m)
 	if p := m.failover.promoted; p != nil {
 		p.promoted, m.failover.promoted = false, nil
 	}
@@ -111,14 +112,18 @@ func (s *Sentinel) abort(m *master, event string) {
 	m.failover.coordinated = false
 	m.failover.accepted = false
 	m.failover.abortSent = false
+	m.failover.masterAborted = false
 	s.setFailoverState(m, noFailover)
 }
 
 // abortWithoutDelay is abort for a failover that has changed nothing yet, so that the next one need not wait.
 func (s *Sentinel) abortWithoutDelay(m *master, event string) {
 	s.abort(m, event)
-	m.failover.startedAt = s.now - 2*m.failoverTimeout
+	s.endFailoverDelay(m)
 }
+
+// endFailoverDelay lets the next failover start regardless of this Sentinel's last attempt or vote.
+func (s *Sentinel) endFailoverDelay(m *master) { m.failover.startedAt = s.now - 2*m.failoverTimeout }
 
 // advanceFailover performs the next step of a failover, if possible.
 func (s *Sentinel) advanceFailover(m *master) {
@@ -216,10 +221,12 @@ func (s *Sentinel) promotionDone(p *instance) {
 	s.save()
 	s.instanceEvent(logfile.Warning, "+promoted-slave", p)
 	s.WhenSaved(func(bool) { s.crashAt(crashAfterPromotion) })
-	s.endDemotion(m, p.addr)
 	if m.failover.coordinated {
 		s.disconnectClients(&m.instance)
 		s.disconnectClients(p)
+	} else if (m.failover.demoted || m.role == replicaKind) && m.link.commands != nil {
+		// Another Sentinel may have demoted it, and then failed.
+		s.sendReplicaof(&m.instance, p.addr)
 	}
 	s.instanceEvent(logfile.Warning, "+failover-state-reconf-slaves", &m.instance)
 	s.runReconfigScript(m, "leader", m.addr, p.addr)

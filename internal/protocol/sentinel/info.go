@@ -192,6 +192,9 @@ func (s *Sentinel) noteRole(i *instance, role kind) {
 	i.role, i.roleSince = role, s.now
 	if role == replicaKind {
 		i.masterChangedAt = s.now
+		if i.kind == masterKind && i.master.failover.state == noFailover {
+			s.endFailoverDelay(i.master) // a vote for a switchover must not keep this Sentinel from finishing it
+		}
 	}
 	name := "-role-change" // the reported role differs from the expected one
 	if role == i.kind {
@@ -214,7 +217,8 @@ func (s *Sentinel) upFor(i *instance, ms int64) bool {
 
 // handleReplicaReportingMaster handles a replica that reports itself as a master. Either this Sentinel has promoted it,
 // or it must be reconfigured as a replica. Reconfiguration is delayed, because another Sentinel may have promoted the
-// replica, and the hello that announces the promotion may still be on its way.
+// replica, and the hello that announces the promotion may still be on its way. The master must also have
+// confirmed its role since, because it may have handed over to this replica.
 func (s *Sentinel) handleReplicaReportingMaster(i *instance) {
 	m := i.master
 	if i.promoted {
@@ -224,7 +228,8 @@ func (s *Sentinel) handleReplicaReportingMaster(i *instance) {
 		return
 	}
 	wait := 4 * s.timing[helloPeriod]
-	if s.isMasterHealthy(m) && s.upFor(i, wait) && s.now-i.roleSince > wait && !i.link.broken {
+	if s.isMasterHealthy(m) && m.infoAt > i.roleSince && s.upFor(i, wait) && s.now-i.roleSince > wait &&
+		!i.link.broken {
 		s.sendReplicaof(i, m.addr)
 		s.instanceEvent(logfile.Notice, "+convert-to-slave", i)
 	}

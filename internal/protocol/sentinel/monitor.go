@@ -1,6 +1,7 @@
 package sentinel
 
 import (
+	"slices"
 	"strings"
 
 	"vermilion/internal/base/logfile"
@@ -36,6 +37,9 @@ func (s *Sentinel) infoPeriodOf(i *instance) int64 {
 	// clients are paused until the failover ends, so its end must be detected quickly
 	if m.isCoordinating() && (i.kind == masterKind || i.promoted) {
 		return 0
+	}
+	if m.role == replicaKind { // see hasSteppedDown
+		return min(1000, s.timing[infoPeriod])
 	}
 	if i.kind == replicaKind && (m.objectivelyDown || m.failover.state != noFailover || i.report.linkDownMs != 0) {
 		return 1000
@@ -97,11 +101,9 @@ func (s *Sentinel) checkDown(i *instance) {
 
 	down := silent > i.downAfter
 	if i.kind == masterKind {
-		// A master that has reported itself as a replica for long enough counts as down.
-		misconfigured := i.role == replicaKind && s.now-i.roleSince > i.downAfter+2*s.timing[infoPeriod]
 		m := i.master
 		rebootTimedOut := m.rebootedSince != 0 && s.now-m.rebootedSince > m.rebootDownAfter
-		down = down || misconfigured || rebootTimedOut || m.yieldingSince != 0
+		down = down || s.hasSteppedDown(m) || rebootTimedOut || m.yieldingSince != 0
 	}
 	switch {
 	case down && !i.down:
@@ -111,6 +113,15 @@ func (s *Sentinel) checkDown(i *instance) {
 		s.instanceEvent(logfile.Warning, "-sdown", i)
 		i.down, i.scriptKillSent = false, false
 	}
+}
+
+// hasSteppedDown reports whether a master counts as down because it is a replica, as after a switchover whose Sentinel
+// has failed. If it has a successor already, there is nothing to wait for, unless this Sentinel is about to name that.
+func (s *Sentinel) hasSteppedDown(m *master) bool {
+	if slices.ContainsFunc(m.replicas, s.isSuccessor) && (m.down || m.failover.state == noFailover) {
+		return true
+	}
+	return m.role == replicaKind && m.infoAt-m.roleSince > m.downAfter
 }
 
 // dropStale closes connections that are open but have been silent for too long, so that they are dialed again.
