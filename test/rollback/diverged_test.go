@@ -60,6 +60,38 @@ func TestWritesToAMissingDatabaseChangeNoOther(t *testing.T) {
 	}
 }
 
+// The snapshot that is to repair the replica uses a database that it lacks.
+func TestFailedRepairKeepsTheData(t *testing.T) {
+	for _, config := range []string{rareSaves, "appendonly yes", "repl-diskless-load flushdb", "repl-rdb-channel no"} {
+		t.Run(config, func(t *testing.T) {
+			play(t, func(t *testing.T, w *world.World) {
+				master := startServer(w, "master", "repl-timeout 20")
+				replica := startServer(w, "replica", replicated.ReplicaOf(master), "databases 2", "repl-timeout 20", config)
+				write(t, master, "k", 1)
+				awaitAOF(replica)
+				c := master.Client()
+				c.Must(t, "SELECT", "5")
+				c.Must(t, "SET", "x", "1")
+				time.Sleep(150 * time.Second)
+				wantReply(t, replica, "GET k", "value")
+				wantInfo(t, master, "sync_full", "4") // the first, and repairs after 20 s and pauses of 20 s and 40 s
+
+				replica.Stop()
+				replica.Start()
+				time.Sleep(15 * time.Second)
+				wantInfo(t, master, "sync_full", "5")
+				wantReply(t, replica, "GET k", "value")
+				wantInfo(t, replica, "replica_promotion_obstacle", "diverged")
+
+				c.Must(t, "FLUSHDB")
+				master.Must("SET", "k", "later")
+				replica.AwaitInfo("replica_promotion_obstacle", "none")
+				wantReply(t, replica, "GET k", "later")
+			})
+		})
+	}
+}
+
 func TestDivergedReplicaIsNotPromotedByFailover(t *testing.T) {
 	play(t, func(t *testing.T, w *world.World) {
 		set := start(t, w, 1)

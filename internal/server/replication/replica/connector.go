@@ -33,6 +33,7 @@ type connector struct {
 
 	timeout        time.Duration // repl-timeout at the start of the current attempt
 	pingPeriod     time.Duration // likewise repl-ping-replica-period, which is usually the same on the master
+	repairDelay    time.Duration // the last result of postponeRepair since the link was up
 	singleChannel  bool          // the RDB channel failed, so the next attempt uses a single connection
 	snapshotStored atomic.Bool   // the whole snapshot has been stored in a file
 }
@@ -47,6 +48,8 @@ var (
 	errYields = errors.New("the master yields")
 	// errTransfer reports a failure during the snapshot transfer, which is retried immediately.
 	errTransfer = errors.New("the transfer from the master failed")
+	// errRepair reports that a diverged replica has failed to load the snapshot; see postponeRepair.
+	errRepair = errors.New("the repair failed")
 )
 
 // run connects and reconnects until the server stops replicating from this master.
@@ -56,7 +59,7 @@ func (f *connector) run() {
 		f.replicator.log.Noticef(format, f.master.Host, f.master.Port)
 		switch err := f.attempt(); {
 		case err == nil:
-			format = "Reconnecting to MASTER %s:%d"
+			format, f.repairDelay = "Reconnecting to MASTER %s:%d", 0
 		case errors.Is(err, errTransfer):
 			format = "Reconnecting to MASTER %s:%d after failure"
 		default:
@@ -64,6 +67,8 @@ func (f *connector) run() {
 			delay := retryDelay
 			if errors.Is(err, errYields) { // the master stops yielding only when this replica calls
 				delay /= 2
+			} else if errors.Is(err, errRepair) {
+				delay = f.postponeRepair()
 			}
 			select {
 			case <-f.ctx.Done():

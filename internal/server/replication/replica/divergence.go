@@ -2,6 +2,7 @@ package replica
 
 import (
 	"strings"
+	"time"
 
 	"vermilion/internal/base/num"
 	"vermilion/internal/cmdtable"
@@ -13,7 +14,9 @@ import (
 // A replica that has failed to apply a command has diverged from its master. It applies the later commands as well as
 // it can, but sends no more acknowledgments. So no master of any vendor counts it for WAIT or min-replicas-to-write, or
 // hands over to it. After repl-timeout the master drops the silent link, and a full synchronization repairs the data.
-// If the cause remains, that delay also limits how often the master has to send a snapshot.
+//
+// The cause may remain, and keep the snapshot from loading too. A repair therefore loads as swapdb does, whatever
+// repl-diskless-load says, and waits twice as long after each failure.
 
 // Failed implements engine.Link.
 func (m *masterStream) Failed(c *command.Ctx, row *cmdtable.Row) {
@@ -65,4 +68,19 @@ func (m *masterStream) diverge() {
 func (rp *Replicator) hasDiverged() bool {
 	// After a restart, only the lineage tells.
 	return rp.standing.diverged || (!rp.standing.synchronized && rp.changes.Lineage().Gap != 0)
+}
+
+// needsRepair reports whether a full synchronization is due to divergence. The caller must hold the gate.
+func (rp *Replicator) needsRepair() bool {
+	rp.Mu.Lock()
+	defer rp.Mu.Unlock()
+	return rp.hasDiverged() && !rp.changes.Resumable()
+}
+
+// postponeRepair returns how long to wait after a repair has failed.
+func (f *connector) postponeRepair() time.Duration {
+	f.repairDelay = max(2*f.repairDelay, f.timeout)
+	f.replicator.log.Warningf("The master's snapshot could not be loaded, so this replica keeps its data, but gets no "+
+		"more writes. It tries again in %v, or when it is restarted.", f.repairDelay)
+	return f.repairDelay
 }

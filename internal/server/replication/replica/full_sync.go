@@ -42,7 +42,7 @@ func (f *connector) fullSync(h *replication.Handshake, o replication.Outcome) (*
 	if err != nil {
 		return nil, err
 	}
-	mode, dir := f.loadMode()
+	mode, dir, isRepair := f.loadMode()
 	destination := "to parser"
 	if mode == config.DisklessLoadDisabled {
 		destination = "to disk"
@@ -65,7 +65,9 @@ func (f *connector) fullSync(h *replication.Handshake, o replication.Outcome) (*
 	default:
 		err = c.loadViaFile(payload.Reader(f), dir)
 	}
-	if err != nil {
+	if err != nil && isRepair && f.ctx.Err() == nil {
+		return nil, errRepair
+	} else if err != nil {
 		return nil, err
 	}
 	return f.newMasterStream(o.Offset >= 0), nil
@@ -102,19 +104,19 @@ func (f *connector) readPayloadHeader() (p replication.Payload, err error) {
 }
 
 // loadMode returns how to load the snapshot, based on repl-diskless-load and on whether the keyspace is empty. It also
-// returns the directory for a temporary file.
-func (f *connector) loadMode() (mode config.DisklessLoad, dir string) {
+// returns the directory for a temporary file, and whether the snapshot is to repair a divergence.
+func (f *connector) loadMode() (mode config.DisklessLoad, dir string, isRepair bool) {
 	w := f.replicator.w
 	w.Enter()
 	defer w.Leave()
 	mode, dir = f.replicator.cfg.ReplDisklessLoad, f.replicator.cfg.Dir()
-	if mode != config.DisklessLoadOnEmptyDB {
-		return mode, dir
+	if f.replicator.needsRepair() {
+		return config.DisklessLoadSwapdb, dir, true
 	}
-	if f.replicator.engine.Keys() != 0 {
+	if mode == config.DisklessLoadOnEmptyDB && f.replicator.engine.Keys() != 0 {
 		mode = config.DisklessLoadDisabled
 	}
-	return mode, dir
+	return mode, dir, false
 }
 
 // snapshotLoad is the transfer and loading of one snapshot from the master.
