@@ -1,6 +1,7 @@
 package rollback
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -36,6 +37,12 @@ func TestNewReplicaRefusesReads(t *testing.T) {
 				for _, read := range []string{"GET k", "SCAN 0", "EVAL return(redis.call('get','k')) 0"} {
 					wantReply(t, replica, read, "LOADING")
 				}
+				c := replica.Client()
+				c.Must(t, "CLIENT", "CAPA", "redirect")
+				c.Must(t, "READONLY")
+				if reply, err := c.Do("GET", "k"); err != nil || !strings.HasPrefix(string(reply.Text), "LOADING") {
+					t.Errorf("a client that declines redirections gets %s, %v", reply, err)
+				}
 				wantReply(t, replica, "PING", "PONG")
 				replica.Must("DBSIZE")
 
@@ -47,6 +54,40 @@ func TestNewReplicaRefusesReads(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Files that the server has written without ever being replicated do not hold the master's data.
+func TestOwnFilesAreNotTheMasters(t *testing.T) {
+	for _, config := range []string{rareSaves, "journal yes", "appendonly yes", noSaving} {
+		t.Run(config, func(t *testing.T) {
+			play(t, func(t *testing.T, w *world.World) {
+				master, replica := startServer(w, "master"), startServer(w, "replica", config)
+				master.Kill()
+				replica.Must("SET", "k", "own")
+				replica.Must("SAVE")
+				replica.Must("SET", "later", "own")
+				replica.Stop()
+				startWith(replica, "--replicaof", master.IP(), "6379")
+				wantReply(t, replica, "GET k", "LOADING")
+				wantInfo(t, replica, "replica_promotion_obstacle", "no-data")
+				wantInfo(t, replica, "slave_priority", "0")
+			})
+		})
+	}
+}
+
+// The append-only file of Redis does not tell whether it has been replicated.
+func TestAOFOfRedisMayBeTheMasters(t *testing.T) {
+	play(t, func(t *testing.T, w *world.World) {
+		master, replica := startServer(w, "master"), startServer(w, "replica")
+		master.Kill()
+		replica.Kill()
+		emptyDisk(replica)
+		replica.WriteFile("appendonly.aof", "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n$5\r\nvalue\r\n")
+		startWith(replica, "--appendonly", "yes", "--replicaof", master.IP(), "6379")
+		wantReply(t, replica, "GET k", "value")
+		wantInfo(t, replica, "replica_promotion_obstacle", "none")
+	})
 }
 
 func TestPromotedNewReplicaServesReads(t *testing.T) {

@@ -4,7 +4,8 @@ import "vermilion/internal/base/fsys"
 
 // A Choice says which files to load at startup.
 type Choice struct {
-	AOF bool // load the AOF, and not the RDB file
+	AOF     bool // load the AOF, and not the RDB file
+	OwnsAOF bool // the AOF is the one that the server has left
 	// Reason says why the files overrule appendonly. It is empty if they do not.
 	Reason string
 	// Snapshot describes the RDB file, if that is the one that the server has left.
@@ -29,7 +30,7 @@ func (d *Dir) Choose(aofPaths []string, appendOnly bool) (c Choice) {
 		return c
 	}
 	aof, modified := identifyAOF(d.FS, aofPaths)
-	ownsAOF := aof.First.is(r.AOF.First, d.isOriginal) && (aof.Size == r.AOF.Size || r.AOF.Size == growing)
+	c.OwnsAOF = aof.First.is(r.AOF.First, d.isOriginal) && (aof.Size == r.AOF.Size || r.AOF.Size == growing)
 	choose := func(useAOF bool, reason string) {
 		c.AOF = useAOF
 		if useAOF != appendOnly {
@@ -38,14 +39,14 @@ func (d *Dir) Choose(aofPaths []string, appendOnly bool) (c Choice) {
 	}
 	const later, placed = "it has the later data", "it has been put in place since this server last ran"
 	switch {
-	case ownsRDB && ownsAOF && (c.Order == AOFIsLater || c.Order == RDBIsLater):
+	case ownsRDB && c.OwnsAOF && (c.Order == AOFIsLater || c.Order == RDBIsLater):
 		choose(c.Order == AOFIsLater, later)
-	case ownsRDB && !ownsAOF && (d.isOriginal || c.Order == AOFIsLater):
+	case ownsRDB && !c.OwnsAOF && (d.isOriginal || c.Order == AOFIsLater):
 		choose(true, placed)
-	case ownsAOF && d.isOriginal && d.rdbIsRestored(rdb, modified):
+	case c.OwnsAOF && d.isOriginal && d.rdbIsRestored(rdb, modified):
 		choose(false, placed)
 	}
-	if !ownsAOF {
+	if !c.OwnsAOF {
 		c.Order = Unordered
 	}
 	return c

@@ -54,6 +54,8 @@ type Persistence struct {
 	// MayBeRestored is set if the data that was loaded at startup may be a backup. If a failover then discards it, a
 	// copy must be kept, although the new master has all of its writes.
 	MayBeRestored bool
+	// LoadedForeignAOF is set if the server has started from an AOF that it has not left behind itself.
+	LoadedForeignAOF bool
 
 	loaded   snapshot.Loaded
 	loadedAt int64                   // see datadir.Snapshot.LoadedAt; used only by the goroutine that has loaded

@@ -264,6 +264,7 @@ func (s *Startup) openJournal() {
 func (s *Startup) Finish() {
 	p := s.persist
 	p.changeLoading(nil)
+	p.LoadedForeignAOF = s.choice.AOF && !s.choice.OwnsAOF
 	p.savedDirty -= s.commands // the save rules count the replayed writes too
 	if p.engine.InGroup() {
 		p.closeDir(p.dir, false)

@@ -44,6 +44,8 @@ func (rp *Replicator) promotionObstacle() string {
 		return obstacleNoData
 	case hasData && rp.standing.outdated:
 		return obstacleOutdated
+	case hasData && rp.engine.Conditions.Any(engine.AwaitsFirstSync): // its keys are not the master's
+		return obstacleNoData
 	}
 	return noObstacle
 }
@@ -106,11 +108,11 @@ func (f *connector) noteRefusal(refusal string) {
 	}
 }
 
-// checkForFirstSync makes a new replica refuse reads if its data cannot be the master's: it has never been replicated,
-// and is empty or was this server's own. Other data without a lineage may stem from Redis, whose append-only file has
-// none. The gate must be held exclusively.
+// checkForFirstSync makes a new replica refuse reads if its data cannot be the master's, because it has never been
+// replicated. Only the append-only file of Redis does not tell. The gate must be held exclusively.
 func (rp *Replicator) checkForFirstSync() {
-	if !rp.changes.Lineage().Known() && (!rp.engine.HasData() || rp.IsOutdated()) {
+	mayBeReplicated := rp.persist.LoadedForeignAOF && rp.engine.HasData() && !rp.IsOutdated()
+	if !rp.changes.Lineage().Known() && !mayBeReplicated {
 		rp.engine.Conditions.Set(engine.AwaitsFirstSync, true)
 	}
 }
