@@ -694,7 +694,7 @@ func rewriteAndRestart(t *testing.T, bin oracle.Binary, changes [][]string) (bef
 	dir := t.TempDir()
 	for name, text := range map[string]string{
 		"redis.conf": "maxmemory 1mb\ninclude more.conf\nhz 20\n",
-		"more.conf":  "user alice on nopass ~* +@all\nmaxmemory 2mb\nmasterauth x\nreplicaof 127.0.0.1 1\nrename-command RANDOMKEY any\n",
+		"more.conf":  "user alice on nopass ~* +@all\nmaxmemory 2mb\nmasterauth x\nreplicaof 127.0.0.1 1\nrename-command ECHO any\n",
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
 			t.Fatal(err)
@@ -706,7 +706,7 @@ func rewriteAndRestart(t *testing.T, bin oracle.Binary, changes [][]string) (bef
 	bin.Args = []string{"redis.conf"}
 	state := func(s *oracle.Server) (text string) {
 		c := s.Client(t)
-		for _, ask := range [][]string{{"ACL", "LIST"}, {"CONFIG", "GET", "maxmemory", "masterauth", "replicaof", "hz"}, {"any"}} {
+		for _, ask := range [][]string{{"ACL", "LIST"}, {"CONFIG", "GET", "maxmemory", "masterauth", "replicaof", "hz"}, {"any", "x"}} {
 			text += c.Must(t, ask...).String() + "\n"
 		}
 		// a default flag that appears only for explicitly declared users
