@@ -145,6 +145,9 @@ func (us *Users) Replace(path, text string) (deleted []*User, err error) {
 				if hint := textfile.Hint(line); hint != "" {
 					errs.WriteString(hint[1:] + " ")
 				}
+				if strings.Contains(strings.Join(words, " "), "\t") {
+					errs.WriteString("(words must be separated by spaces, not tabs) ")
+				}
 			}
 		}
 	}

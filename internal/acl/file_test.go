@@ -18,6 +18,11 @@ func TestCommentsAndSpacesInFile(t *testing.T) {
 	if _, err := us.Replace("f", "user\u00a0shop on"); err == nil || !strings.Contains(err.Error(), "no-break space") {
 		t.Errorf("got %v, want the character to be named", err)
 	}
+	for _, line := range []string{"user\tshop\ton", "user shop\ton", "user shop on\t>word"} {
+		if _, err := us.Replace("f", line); err == nil || !strings.Contains(err.Error(), "spaces, not tabs") {
+			t.Errorf("%q: got %v, want the tab to be named", line, err)
+		}
+	}
 }
 
 func TestFirstArgumentIsOneWord(t *testing.T) {
