@@ -3,7 +3,6 @@ package config
 import (
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -31,6 +30,7 @@ var modules = map[string]struct {
 	"redisearch.so":      {BuiltInModule, []string{"search-"}},
 	"redistimeseries.so": {BuiltInModule, []string{"ts-"}},
 	"rejson.so":          {kind: BuiltInModule},
+	"librejson.so":       {kind: BuiltInModule},
 	"rediscompat.so":     {kind: BuiltInModule},
 	"libjson.so":         {kind: BuiltInModule},
 	"libsearch.so":       {kind: BuiltInModule},
@@ -50,20 +50,38 @@ func (l *loader) applyModuleArgs(path string, args []string) error {
 	if m.kind != BuiltInModule {
 		return nil
 	}
-	for pair := range slices.Chunk(args, 2) {
-		p := l.c.moduleParam(m.prefixes, pair[0])
+	for len(args) > 0 {
+		name := args[0]
+		p := l.c.moduleParam(m.prefixes, name)
 		if p == nil {
 			return fmt.Errorf("the module is built in, and has no argument '%s': remove it, or set the parameter that "+
-				"replaces it", pair[0])
+				"replaces it", name)
 		}
-		if len(pair) == 2 && strings.HasSuffix(p.Name, "-results") && pair[1] == "-1" { // no limit
-			pair = []string{pair[0], strconv.Itoa(MaxSearchRows)}
+		var value []string
+		args = args[1:]
+		if len(args) > 0 && l.c.moduleParam(m.prefixes, args[0]) == nil {
+			value, args = []string{moduleValue(p, args[0])}, args[1:]
+		} else if p.Kind == Bool { // a flag, such as NOGC
+			value = []string{"yes"}
 		}
-		if err := l.applyParam(p, pair[1:]); err != nil {
-			return fmt.Errorf("the module is built in, and '%s' stands for the parameter %s: %w", pair[0], p.Name, err)
+		if err := l.applyParam(p, value); err != nil {
+			return fmt.Errorf("the module is built in, and '%s' stands for the parameter %s: %w", name, p.Name, err)
 		}
 	}
 	return nil
+}
+
+// moduleValue converts the value of a module's argument to that of its parameter.
+func moduleValue(p *Param, value string) string {
+	switch on, err := strconv.ParseBool(value); {
+	case p.Kind == Bool && err == nil && on:
+		return "yes"
+	case p.Kind == Bool && err == nil:
+		return "no"
+	case strings.HasSuffix(p.Name, "-results") && value == "-1": // no limit
+		return strconv.Itoa(MaxSearchRows)
+	}
+	return value
 }
 
 // moduleParam returns the parameter that is named like an argument, with or without its prefix, or nil.

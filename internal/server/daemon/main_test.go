@@ -222,7 +222,7 @@ func TestLoadmoduleThatIsRefused(t *testing.T) {
 		"--loadmodule /lib/rejson.so --loadmodule redisearch.so --loadmodule other.so": "Can't load module from other.so",
 		"--loadmodule redistimeseries.so RETENTION_POLICY 5 KEEP 1":                    "has no argument 'KEEP': remove it",
 		"--loadmodule redistimeseries.so RETENTION_POLICY soon":                        "the parameter ts-retention-policy",
-		"--loadmodule redisearch.so NOGC":                                              "the parameter search-no-gc",
+		"--loadmodule redisearch.so NOGC TIMEOUT":                                      "the parameter search-timeout",
 		"--loadmodule libvalkey_ldap.so --ldap.servers ldap://directory":               "LDAP is not supported",
 	} {
 		got := run(t, strings.Fields("--port 0 --unixsocket s "+options)...)
@@ -235,12 +235,14 @@ func TestLoadmoduleThatIsRefused(t *testing.T) {
 func TestLoadmoduleOfBundledModules(t *testing.T) {
 	s := newSite(t,
 		"loadmodule /m/rediscompat.so", "loadmodule /m/rejson.so", "loadmodule /m/redisgears.so v8-plugin-path /m/v8.so",
-		"loadmodule /m/redisearch.so MAXSEARCHRESULTS 777 MAXAGGREGATERESULTS -1", "loadmodule /m/redisgraph.so",
+		"loadmodule /m/redisearch.so NOGC MAXSEARCHRESULTS 777 MAXAGGREGATERESULTS -1 _NUMERIC_COMPRESS true NO_MEM_POOLS",
+		"loadmodule /m/redisgraph.so", "loadmodule /m/librejson.so",
 		"loadmodule /m/redistimeseries.so RETENTION_POLICY 555", "loadmodule /m/redisbloom.so INITIAL_SIZE 333 CF_MAX_EXPANSIONS 44",
 		"loadmodule /m/libjson.so", "loadmodule /m/libsearch.so", "loadmodule /m/libvalkey_bloom.so",
 		"loadmodule /m/libvalkey_ldap.so")
 	for range 2 { // the rewrite replaces the lines with parameters
 		s.session(nil, "CONFIG GET search-max-search-results | $777", "CONFIG GET ts-retention-policy | $555",
+			"CONFIG GET search-no-gc | $yes", "CONFIG GET search-_numeric-compress | $yes",
 			"CONFIG GET bf-initial-size | $333", "CONFIG GET cf-max-expansions | $44", "CONFIG REWRITE | OK")
 	}
 }
