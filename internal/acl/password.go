@@ -34,16 +34,23 @@ func (us *Users) newDefaultWithPassword() *User {
 // ImpliedLine returns the one of Lines that a file need not have, because requirepass implies it.
 func (us *Users) ImpliedLine() string { return us.newDefaultWithPassword().line(false) }
 
-// WithoutRequirepass returns text, which consists of Lines, with passwordRule in place of the hash of requirepass.
-func (us *Users) WithoutRequirepass(text string) string {
-	var b strings.Builder
-	for line := range strings.Lines(text) {
-		if us.requirepass != "" && strings.HasPrefix(line, "user "+DefaultName+" ") {
-			line = strings.Replace(line, " #"+us.requirepass, " "+passwordRule, 1)
-		}
-		b.WriteString(line)
+// WithPasswordRule returns one of Lines, with passwordRule in place of the default user's hash of a password.
+func WithPasswordRule(line, password string) string {
+	if password == "" || !strings.HasPrefix(line, "user "+DefaultName+" ") {
+		return line
 	}
-	return b.String()
+	return strings.Replace(line, " #"+hashPassword([]byte(password)), " "+passwordRule, 1)
+}
+
+// WithRevocation returns one of Lines. If it declares the default user, who lacks the password, the result adds the
+// password and removes it again. ConflictOf accepts that for this password, but for no later one.
+func (us *Users) WithRevocation(line, password string) string {
+	u := us.Default()
+	if password == "" || !strings.HasPrefix(line, "user "+DefaultName+" on ") || u.Accepts([]byte(password)) {
+		return line
+	}
+	hash := hashPassword([]byte(password))
+	return line + " #" + hash + " !" + hash
 }
 
 // A Conflict is the way in which a declaration of the default user disagrees with requirepass.
@@ -54,29 +61,28 @@ const (
 	NoConflict Conflict = iota
 	// NeedsNoPassword means that anybody could log in.
 	NeedsNoPassword
-	// OtherPassword means that the declaration has other passwords, and that a person has written it.
+	// OtherPassword means that the declaration neither has the password nor revokes it.
 	OtherPassword
-	// OtherHash means that the declaration has other passwords, and that a server may have written it: it saves the
-	// default user as ACL SETUSER has left it, and passwords only as hashes.
-	OtherHash
 )
 
 // ConflictOf compares the rules of a declaration of the default user with requirepass. It ignores invalid rules.
 func (us *Users) ConflictOf(rules []string) Conflict {
 	u := us.newUser(DefaultName)
 	rules, _ = joinSelectors(rules)
+	hasPassword := false // at any point
 	for _, rule := range rules {
 		_ = us.apply(u, rule) // Load and Replace report the error
+		hasPassword = hasPassword || slices.Contains(u.passwords, us.requirepass)
 	}
 	switch {
-	case us.requirepass == "" || !u.enabled || slices.Contains(u.passwords, us.requirepass):
+	case us.requirepass == "" || !u.enabled:
 		return NoConflict
 	case u.nopass:
 		return NeedsNoPassword
-	case slices.ContainsFunc(rules, func(rule string) bool { return strings.HasPrefix(rule, ">") }):
-		return OtherPassword
+	case hasPassword:
+		return NoConflict
 	}
-	return OtherHash
+	return OtherPassword
 }
 
 // FindDefault returns the rules of the default user in the text of an ACL file, and their line, or 0 if there is none.

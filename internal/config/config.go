@@ -453,6 +453,8 @@ type Config struct {
 	userAt    place             // of the line that declares the default user
 	includes  map[string]string // maps the path of each include line to its absolute path
 
+	includedSecrets []Pair // the secrets, and the names of their files, whose last line is in an included file
+
 	params []*Param          // all parameter declarations, in the order of table_*.go; each points to a field above
 	byName map[string]*entry // the parameters by lower-case name and alias
 	hooks  []*hook           // see OnChange

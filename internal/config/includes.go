@@ -21,27 +21,31 @@ import (
 
 // Rewritten returns the new contents of the configuration file, given its old contents.
 func (c *Config) Rewritten(old string, o RewriteOptions) string {
-	c = c.withoutExternalSecrets()
+	c = c.withSecretFilesRead().withoutExternalSecrets()
 	if o.NoPassword { // the server would refuse to start with both
 		c.Requirepass, c.RequirepassFile = "", ""
 	}
 	write := func(w *Rewriter) { c.rewrite(w, o) }
-	text := RewriteText(old, write)
 	if !slices.ContainsFunc(strings.Split(old, "\n"), func(line string) bool { return includePath(line) != "" }) {
-		return text
+		return RewriteText(old, write)
 	}
+	omitted := c.leftToIncludes(old)
+	text := RewriteText(old, func(w *Rewriter) {
+		w.omitted = omitted
+		write(w)
+	})
 	reloaded, err := c.readBack(text)
 	if err == nil {
-		atEnd := c.differingParams(reloaded)
+		atEnd := c.differingParams(reloaded, omitted)
 		kept, ok := o.withoutIncluded(reloaded.Directives)
 		if ok && len(atEnd) == 0 && len(kept.ACL) == len(o.ACL) {
 			return text
 		}
 		text = RewriteText(old, func(w *Rewriter) {
-			w.atEnd = atEnd
+			w.atEnd, w.omitted = atEnd, omitted
 			c.rewrite(w, kept)
 		})
-		if reloaded, err = c.readBack(text); ok && err == nil && len(c.differingParams(reloaded)) == 0 {
+		if reloaded, err = c.readBack(text); ok && err == nil && len(c.differingParams(reloaded, omitted)) == 0 {
 			return text
 		}
 	}
@@ -82,10 +86,10 @@ func includePath(line string) string {
 	return ""
 }
 
-// differingParams returns the names of the parameters whose values differ between c and reloaded.
-func (c *Config) differingParams(reloaded *Config) (names []string) {
+// differingParams returns the names of the parameters whose values differ between c and reloaded, except the ignored.
+func (c *Config) differingParams(reloaded *Config, ignored []string) (names []string) {
 	for i, p := range c.params {
-		if paramLines(p) != paramLines(reloaded.params[i]) {
+		if paramLines(p) != paramLines(reloaded.params[i]) && !slices.Contains(ignored, p.Name) {
 			names = append(names, p.Name)
 		}
 	}

@@ -306,6 +306,7 @@ func (l *loader) applyParam(p *Param, args []string) error {
 	l.setAt[p.Name] = l.at
 	_, err := p.set(args)
 	l.notePassword(p)
+	l.noteIncludedSecret(p)
 	return err
 }
 

@@ -30,7 +30,8 @@ type Rewriter struct {
 	hasSignature bool // the file contains the signature
 	force        bool // also write options that have their default value
 
-	atEnd []string // options that must be written at the end, even at their default
+	atEnd   []string // options that must be written at the end, even at their default
+	omitted []string // options that are left to the included files
 }
 
 // newRewriter parses the old file's text.
@@ -88,6 +89,7 @@ func (w *Rewriter) Line(option, line string, required bool) {
 	old := w.oldLines[option]
 	atEnd := slices.Contains(w.atEnd, option)
 	switch {
+	case slices.Contains(w.omitted, option):
 	case len(old) > 0 && !atEnd:
 		w.lines[old[0]] = line
 		w.oldLines[option] = old[1:]

@@ -93,6 +93,9 @@ func (l *loader) loadSecrets() error {
 	case l.passwordOrigin != "": // an unset variable in a start script is the usual cause
 		return fmt.Errorf("%s gives the server a password, but the empty %s takes it away; remove one of them",
 			l.passwordOrigin, l.emptyPasswordOrigin)
+	case l.setAt["requirepass-file"] != place{}:
+		return fmt.Errorf("%s names no file, which would leave the server without a password; give it a path, or "+
+			"remove it", l.origin("requirepass-file"))
 	case passwordVariables == "yes" && !c.Sentinel:
 		return c.loadPasswordVariables()
 	}
@@ -205,15 +208,15 @@ func (s secretParam) stored() (value, file string) {
 	return *s.value, ""
 }
 
-// PasswordIsExternal reports whether requirepass has come from a file of its own or from the environment. Neither it
+// passwordIsExternal reports whether requirepass has come from a file of its own or from the environment. Neither it
 // nor its hash may then be written to another file.
-func (c *Config) PasswordIsExternal() bool {
+func (c *Config) passwordIsExternal() bool {
 	return slices.Contains(c.external, Pair{"requirepass", c.Requirepass})
 }
 
-// PasswordIsOverridden reports whether a restart would replace requirepass with an older one from the command line.
-func (c *Config) PasswordIsOverridden() bool {
-	return c.password.isOverride && c.Requirepass != "" && c.Requirepass != c.password.value
+// PasswordIsUnchanged reports whether requirepass has a value that the server has read, not only one from a command.
+func (c *Config) PasswordIsUnchanged() bool {
+	return c.Requirepass == c.password.value || c.passwordIsExternal()
 }
 
 // PasswordOrigin names the source of requirepass. If yields is set, a password in the configuration takes precedence.

@@ -30,6 +30,8 @@ func TestSecretSourcesThatDisagree(t *testing.T) {
 		{"requirepass typed", "--requirepass|", "requirepass (line 1 of *) gives the server a password, but the empty " +
 			"requirepass (the command line)"},
 		{"requirepass-file secret", "--requirepass-file|", "the empty requirepass-file (the command line)"},
+		{"", "--requirepass-file|", "requirepass-file (the command line) names no file"},
+		{`requirepass-file ""`, "--hz|5", "requirepass-file (line 1 of *) names no file"},
 		{"requirepass filed", "--requirepass-file|secret", ""},
 		{"requirepass typed", "--requirepass||--requirepass-file|secret", ""},
 		{`requirepass ""`, "--requirepass|filed", ""},
@@ -67,8 +69,39 @@ func TestRewriteLeavesSecretsInTheirFiles(t *testing.T) {
 		check("second", false)
 		setText(c, name, "second")
 		check("second", false)
+		setText(c, name, "third")
+		write(t, dir, "secret", "third\n")
+		check("third", false)
 		setText(c, name, "typed")
 		check("typed", true)
+	}
+}
+
+func TestRewriteLeavesSecretsInIncludedFiles(t *testing.T) {
+	for _, name := range secretNames {
+		dir := t.TempDir()
+		write(t, dir, "more.conf", name+" first\n")
+		path := write(t, dir, "redis.conf", "include more.conf\n")
+		c := load(t, dir, path)
+		check := func(included, want string, isCopied bool) {
+			t.Helper()
+			write(t, dir, "more.conf", included+"\n")
+			if err := rewrite(c, RewriteOptions{}); err != nil {
+				t.Fatal(err)
+			}
+			text := readDoc(t, path)
+			if got := getMap(load(t, dir, path), name)[name]; got != want || strings.Contains(text, name+" ") != isCopied {
+				t.Errorf("%s is %q after a restart, want %q; the file is:\n%s", name, got, want, text)
+			}
+		}
+		check(name+" first", "first", false)
+		check(name+" second", "second", false)
+		check("", "first", true)
+		setText(c, name, "typed")
+		check(name+" second", "typed", true)
+		check(name+" typed", "typed", false)
+		check(name+" typed\nuser gone on", "typed", true) // the file is inlined
+		check("", "typed", true)
 	}
 }
 

@@ -46,10 +46,8 @@ func (a *Admin) LoadACLFile(caller *engine.Session) error {
 	if err != nil {
 		return acl.RuleError(fmt.Sprintf("Error loading ACLs, opening file '%s': %s", path, logfile.Strerror(err)))
 	}
-	if rules, line := acl.FindDefault(text); line != 0 {
-		if err := a.CheckDefaultUser(rules, fmt.Sprintf("line %d of %s", line, path)); err != nil {
-			return err
-		}
+	if err := a.checkACLFile(text); err != nil {
+		return err
 	}
 	deleted, err := a.engine.Users.Replace(path, text)
 	if err != nil {

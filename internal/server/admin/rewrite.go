@@ -59,6 +59,7 @@ func (a *Admin) configRewrite(s *engine.Session, c *command.Ctx) {
 			a.log.Warningf("CONFIG REWRITE failed: %v", err)
 		} else {
 			a.log.Noticef("CONFIG REWRITE executed with success.")
+			a.warnAboutACLFile()
 		}
 		return err
 	}, func(err error) string { return "ERR Rewriting config file: " + err.Error() })
@@ -81,7 +82,7 @@ func (a *Admin) rewriteConfig(includeDefaults bool) error {
 func (a *Admin) RewriteOptions() config.RewriteOptions {
 	users := a.engine.Users
 	return config.RewriteOptions{
-		ACL: users.Lines(false), Normalize: users.Normalize, Stored: a.storedLine,
+		ACL: users.Lines(false), Normalize: users.Normalize, Stored: a.storedLines(),
 		NoPassword: users.Default().AllowsAnonymous(),
 	}
 }
@@ -94,7 +95,8 @@ func (a *Admin) aclSave(s *engine.Session, c *command.Ctx) {
 	}
 	a.replaceFile(s, c, func() error {
 		var text string
-		err := a.engine.WithGate(func(*keyspace.Worker) { text = a.aclFileText() })
+		atRestart := a.cfg.PasswordAtRestart()
+		err := a.engine.WithGate(func(*keyspace.Worker) { text = a.aclFileText(atRestart) })
 		if err == nil {
 			err = a.cfg.ReplaceFile(path, text)
 		}

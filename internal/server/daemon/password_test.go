@@ -4,6 +4,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -43,7 +44,8 @@ func (s site) read(name string) string {
 	return string(text)
 }
 
-// session starts the server, sends the commands and kills it. A command has the form "LINE | REPLY".
+// session starts the server, sends the commands and kills it. A command has the form "LINE | REPLY", or "FILE < TEXT" to
+// write a file.
 func (s site) session(args []string, commands ...string) {
 	s.t.Helper()
 	s.write("log", "")
@@ -59,6 +61,10 @@ func (s site) session(args []string, commands ...string) {
 	defer conn.Close()
 	c := servertest.NewClient(s.t, conn)
 	for _, command := range commands {
+		if name, text, ok := strings.Cut(command, " < "); ok {
+			s.write(name, text)
+			continue
+		}
 		line, want, _ := strings.Cut(command, " | ")
 		if got := servertest.Flat(c.Line(line)); !strings.Contains(got, want) {
 			s.t.Errorf("%s: got %s, want %s; the configuration is:\n%s", line, got, want, s.read("redis.conf"))
@@ -70,6 +76,9 @@ func (s site) session(args []string, commands ...string) {
 func (s site) wantRefusal(parts ...string) {
 	s.t.Helper()
 	got := run(s.t, s.path("redis.conf"), "--unixsocket", "", "--logfile", "") // if it did start, it would have no port
+	if strings.Contains(got.stdout, "not listen anywhere") {
+		s.t.Errorf("the configuration is accepted: %+v", got)
+	}
 	for _, part := range parts {
 		if got.status != 1 || !strings.Contains(got.stdout+got.stderr, part) {
 			s.t.Errorf("got %+v, want a refusal with %q", got, part)
@@ -78,7 +87,8 @@ func (s site) wantRefusal(parts ...string) {
 }
 
 func TestDefaultUserCannotCancelPassword(t *testing.T) {
-	for _, user := range []string{"user default on nopass +@all", "user default on >other +@all"} {
+	for _, password := range []string{"nopass", ">other", "#" + strings.Repeat("0", 64), ""} {
+		user := "user default on " + password + " +@all"
 		s := newSite(t, "requirepass word", user)
 		s.wantRefusal("requirepass (line 1 of "+s.path("redis.conf"), "'user default' (line 2 of ")
 
@@ -124,8 +134,55 @@ func TestRewrittenPasswordsSurviveRestart(t *testing.T) {
 	s, option := newSite(t), []string{"--requirepass", "old"}
 	s.session(option, "AUTH old | OK", "CONFIG SET requirepass new | OK", "CONFIG REWRITE | OK")
 	s.session(option, "AUTH old | WRONGPASS", "AUTH new | OK")
-	if log := s.read("log"); !strings.Contains(log, "requirepass (the command line) is not valid, because 'user default' (line") {
-		t.Errorf("the log does not name the two passwords:\n%s", log)
+	s.write("redis.conf", s.read("redis.conf")+"requirepass third\n")
+	s.wantRefusal("give different passwords")
+}
+
+// A password that replaces requirepass survives a restart, but does not hide a later edit of requirepass.
+func TestReplacedPasswordIsEdited(t *testing.T) {
+	for _, c := range []struct{ line, change, save string }{
+		{"", "ACL SETUSER default resetpass >new", "CONFIG REWRITE"},
+		{"aclfile users.acl", "ACL SETUSER default resetpass >new", "ACL SAVE"},
+		{"aclfile users.acl", "CONFIG SET requirepass new", "ACL SAVE"},
+	} {
+		s := newSite(t, "requirepass old", c.line)
+		s.write("users.acl", "")
+		s.session(nil, "AUTH old | OK", c.change+" | OK", c.save+" | OK")
+		s.session(nil, "AUTH old | WRONGPASS", "AUTH new | OK", c.save+" | OK")
+		s.session(nil, "AUTH old | WRONGPASS", "AUTH new | OK")
+		s.write("redis.conf", s.read("redis.conf")+"requirepass third\n")
+		s.wantRefusal("requirepass (line ", "'user default' (line ", "give different passwords")
+	}
+}
+
+func TestSavedUserFollowsPassword(t *testing.T) {
+	s := newSite(t, "requirepass old", "aclfile users.acl")
+	s.write("users.acl", "")
+	s.session(nil, "AUTH old | OK", "ACL SAVE | OK", "CONFIG SET requirepass new | OK", "CONFIG REWRITE | OK")
+	s.session(nil, "AUTH old | WRONGPASS", "AUTH new | OK")
+}
+
+func TestRewriteWarnsOfStaleACLFile(t *testing.T) {
+	s := newSite(t, "requirepass old", "aclfile users.acl")
+	s.write("users.acl", "user default on >old +@all\n")
+	s.session(nil, "AUTH old | OK", "CONFIG SET requirepass new | OK", "CONFIG REWRITE | OK", "ACL SAVE | OK")
+	if log := s.read("log"); !strings.Contains(log, "Run ACL SAVE") {
+		t.Errorf("the log has no warning:\n%s", log)
+	}
+	s.session(nil, "AUTH old | WRONGPASS", "AUTH new | OK")
+}
+
+func TestPasswordFileIsEditedBeforeRewrite(t *testing.T) {
+	for _, changes := range [][]string{
+		{"CONFIG SET requirepass second | OK"},
+		{"ACL SETUSER default >second | OK", "ACL SETUSER default <first | OK"},
+	} {
+		s := newSite(t, "requirepass-file secret")
+		s.write("secret", "first\n")
+		s.session(nil, slices.Concat([]string{"AUTH first | OK"}, changes, []string{"secret < second", "CONFIG REWRITE | OK"})...)
+		s.session(nil, "AUTH first | WRONGPASS", "AUTH second | OK")
+		s.write("secret", "third\n")
+		s.session(nil, "AUTH second | WRONGPASS", "AUTH third | OK")
 	}
 }
 
