@@ -24,7 +24,8 @@ func (c *Config) raftParams() []*Param {
 		optional("raft-group", flags, &c.RaftGroup, checkRaftName("raft-group")),
 		optional("raft-cluster", flags, &c.RaftCluster, checkRaftName("raft-cluster")),
 		optional("raft-copy", flags, &c.RaftCopy, checkRaftName("raft-copy")),
-		special("raft-nodes", flags|MultiArg, raftNodesValue{c}),
+		special("raft-nodes", flags|MultiArg, raftAddressesValue{"raft-nodes", &c.RaftNodes}),
+		special("raft-move-to", flags|MultiArg, raftAddressesValue{"raft-move-to", &c.RaftMoveTo}),
 		special("raft-labels", flags|MultiArg, labelsValue{&c.RaftLabels}),
 		secret("raft-join-token", Extra|Sensitive, &c.RaftJoinToken),
 		optional("raft-join-token-file", Extra|Immutable, &c.RaftJoinTokenFile),
@@ -49,6 +50,12 @@ func (c *Config) RaftBusPort() int {
 		return c.RaftPort
 	}
 	return c.PeerPort() + raftBusOffset
+}
+
+// ConfirmsRaftMove reports whether raft-move-to has the addresses of raft-nodes. The confirmation of an earlier move
+// thus does not pass to a copy of the machine, which needs other addresses.
+func (c *Config) ConfirmsRaftMove() bool {
+	return slices.Equal(slices.Sorted(slices.Values(c.RaftMoveTo)), slices.Sorted(slices.Values(c.RaftNodes)))
 }
 
 // checkRaftName returns the check for a parameter that names a group, a cluster or a copy.
@@ -81,13 +88,16 @@ func checkRaftDir(name string) error {
 	return checkDirname("raft-dir", name)
 }
 
-// raftNodesValue implements raft-nodes, a list of addresses separated by spaces or commas.
-type raftNodesValue struct{ c *Config }
+// raftAddressesValue is a list of the addresses of Raft nodes, separated by spaces or commas.
+type raftAddressesValue struct {
+	name string
+	list *[]string
+}
 
-func (v raftNodesValue) set(args []string) (bool, error) {
+func (v raftAddressesValue) set(args []string) (bool, error) {
 	list := strings.Fields(strings.ReplaceAll(strings.Join(args, " "), ",", " "))
 	if len(list) > maxRaftNodes {
-		return false, fmt.Errorf("raft-nodes can't name more than %d nodes", maxRaftNodes)
+		return false, fmt.Errorf("%s can't name more than %d nodes", v.name, maxRaftNodes)
 	}
 	var nodes, endpoints []string
 	for _, text := range list {
@@ -97,22 +107,22 @@ func (v raftNodesValue) set(args []string) (bool, error) {
 		}
 		for _, endpoint := range []string{address.Client(), address.Bus()} {
 			if slices.Contains(endpoints, endpoint) {
-				return false, fmt.Errorf("raft-nodes uses %s twice", endpoint)
+				return false, fmt.Errorf("%s uses %s twice", v.name, endpoint)
 			}
 			endpoints = append(endpoints, endpoint)
 		}
 		nodes = append(nodes, address.String())
 	}
-	v.c.RaftNodes = nodes
+	*v.list = nodes
 	return true, nil
 }
 
-func (v raftNodesValue) get() string            { return strings.Join(v.c.RaftNodes, " ") }
-func (v raftNodesValue) reset()                 { v.c.RaftNodes = nil }
-func (v raftNodesValue) snapshot() func() error { return snapshotField(&v.c.RaftNodes) }
+func (v raftAddressesValue) get() string            { return strings.Join(*v.list, " ") }
+func (v raftAddressesValue) reset()                 { *v.list = nil }
+func (v raftAddressesValue) snapshot() func() error { return snapshotField(v.list) }
 
-func (v raftNodesValue) rewrite(w *Rewriter, name string) {
-	if len(v.c.RaftNodes) == 0 {
+func (v raftAddressesValue) rewrite(w *Rewriter, name string) {
+	if len(*v.list) == 0 {
 		w.Processed(name)
 		return
 	}

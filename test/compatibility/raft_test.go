@@ -58,6 +58,7 @@ func loadGroup(t *testing.T, g *grouptest.Group, dir string) {
 
 func loadNode(t *testing.T, g *grouptest.Group, dir string, i int) {
 	must(t, os.Rename(storedDir(dir, g, i), filepath.Join(g.Nodes[i].Dir, "raft")))
+	g.Nodes[i].Moved = true
 	g.Nodes[i].Start(t)
 }
 

@@ -152,7 +152,8 @@ func TestCopyOfGroup(t *testing.T) {
 	})
 }
 
-// A node that has never had raft-copy is refused by the others, and one that has had it does not start without it.
+// A node of a copy does not start without raft-copy. If it has never had the option, and is said to have moved, the
+// others refuse it.
 func TestCopyWithoutTheOptionOnOneNode(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world.World) {
 		original := simulated.Start(t, w, withPassword)
@@ -160,6 +161,8 @@ func TestCopyWithoutTheOptionOnOneNode(t *testing.T) {
 		staging := prepareCopy(t, w, original, disksOf(original))
 		forgotten := staging.Nodes[0]
 		forgotten.Args = nil
+		wantRefusedStart(t, forgotten, "If the disk is a copy, start it with raft-copy")
+		forgotten.Args = []string{"--raft-move-to", staging.NodeList()}
 		startAll(t, staging)
 		awaitCopyProblem(t, w, forgotten, "its raft-copy is 'staging', not ''")
 		awaitCopyProblem(t, w, staging.Nodes[1], "its raft-copy is '', not 'staging'")

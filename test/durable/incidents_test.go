@@ -21,6 +21,7 @@ func TestCopiedDisksOnNewMachines(t *testing.T) {
 		moved := grouptest.New(t, simulated.In(w, withPassword))
 		for i, j := range w.Rand.Perm(len(old.Nodes)) {
 			simulated.Host(moved.Nodes[i]).RestoreDisk(simulated.Host(old.Nodes[j]).SnapshotDisk())
+			moved.Nodes[i].Moved = true
 		}
 		first, second, last := moved.Nodes[0], moved.Nodes[1], moved.Nodes[2]
 		first.Start(t)

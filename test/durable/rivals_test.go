@@ -14,10 +14,12 @@ import (
 const refusedCopy = "another copy of this shard"
 
 // copyOfShard returns a group at other addresses, not yet started, whose disks are snapshots of those of a shard.
+// The operator has wrongly confirmed that they have moved.
 func copyOfShard(t *testing.T, w *world.World, shard *grouptest.Group) *grouptest.Group {
 	copied := grouptest.New(t, simulated.In(w, grouptest.Options{Name: shard.Name(), Args: inShop}))
 	for i, n := range shard.Nodes {
 		simulated.Host(copied.Nodes[i]).RestoreDisk(simulated.Host(n).SnapshotDisk())
+		copied.Nodes[i].Moved = true
 	}
 	return copied
 }

@@ -1,6 +1,7 @@
 package grouprunbooks
 
 import (
+	"errors"
 	"strings"
 )
 
@@ -111,7 +112,7 @@ var maintenanceRunbooks = []runbook{{
 		s.each("xyz", asNodeOf("orders", "abc"))
 		s.announce("xyz")
 	},
-	steps:  steps(moveNodes("abc", "xyz", "xyz"), waitForHealth("xyz")),
+	steps:  steps(moveNodes("abc", "xyz", "xyz"), waitForHealth("xyz"), dropConfirmation("xyz")),
 	groups: []string{"xyz"},
 }, {
 	name:     "move one node",
@@ -157,8 +158,24 @@ func moveNodes(from, to, group string) []step {
 			return m.takeDisk(m.site.machine(string(from[strings.Index(to, m.Name)])))
 		}),
 		onEach(to, "set raft-nodes on", configuring("raft-nodes "+addresses(group))),
+		onEach(to, "set raft-move-to on", configuring("raft-move-to "+addresses(group))),
 		onEach(to, "start", (*machine).restart),
 	)
+}
+
+// dropConfirmation returns the step that removes raft-move-to from the files of some machines.
+func dropConfirmation(names string) step {
+	return wait("CONFIG REWRITE has removed raft-move-to", func(s *site) error {
+		for _, m := range s.machines(names) {
+			if err := m.send("CONFIG", "REWRITE"); err != nil {
+				return err
+			}
+			if strings.Contains(m.config(), "raft-move-to") {
+				return errors.New(m.Name + " still has it")
+			}
+		}
+		return nil
+	})
 }
 
 // replaceKeepingDisk stops a machine, and starts an empty one at its address.

@@ -106,7 +106,7 @@ var shardIncidentRunbooks = []runbook{{
 		s.each("abc", (*machine).crash)
 		for i, m := range s.machines("xyz") {
 			m.RestoreDisk(s.machines("abc")[i].SnapshotDisk())
-			m.configure("raft-nodes " + addresses("xyz"))
+			m.configure("raft-nodes "+addresses("xyz"), "raft-move-to "+addresses("xyz"))
 			s.must(m.start())
 		}
 		s.must(s.await(func() error { return s.machine("d").want("x:6379", "CLUSTER NODES") }))

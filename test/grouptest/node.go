@@ -21,6 +21,8 @@ type Node struct {
 	Args []string
 	// LacksPassword leaves out Options.Password at the next start.
 	LacksPassword bool
+	// Moved makes the node start with raft-move-to, as its disk needs at a new address.
+	Moved bool
 	// Machine runs the node's server.
 	Machine Machine
 	// Process is the latest real process. It is nil before the first start, and on any other Platform.
@@ -45,10 +47,11 @@ func (g *Group) newNode() (*Node, error) {
 	return n, nil
 }
 
-// ChangeAddress gives a node that is not running, and has no relay, a new address.
+// ChangeAddress gives a node that is not running, and has no relay, a new address, and confirms the move.
 func (n *Node) ChangeAddress(t testing.TB) {
 	t.Helper()
 	check(t, n.Machine.ChangeAddress())
+	n.Moved = true
 }
 
 // Group returns the group for which the node was created.
@@ -69,6 +72,9 @@ func (n *Node) TryStart() error { return n.launch() }
 func (n *Node) launch() error {
 	options := n.group.options
 	args := []string{"--port", n.Port, "--raft-group", options.Name, "--raft-nodes", n.group.NodeList()}
+	if n.Moved {
+		args = append(args, "--raft-move-to", n.group.NodeList())
+	}
 	if timeout := options.ElectionTimeout; timeout != 0 {
 		args = append(args, "--raft-election-timeout", strconv.FormatInt(timeout.Milliseconds(), 10))
 	}

@@ -2,6 +2,8 @@ package raftgroup
 
 import (
 	"cmp"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -33,6 +35,10 @@ import (
 // operator has taken the old address out of Config.Addresses, and otherwise for longer than DNS usually caches a name.
 // No voter is replaced meanwhile. That one change brings all displaced voters home, and gives the remaining addresses
 // to the voters that do not answer. A learner that is displaced or superseded is removed instead.
+//
+// A copy of a disk looks like a disk that has moved. In the place of its original, it would receive the group's writes,
+// and acknowledge entries that the original lacks when it returns. So a member takes an address from outside the group
+// only with Config.MayMove. Until then its Hellos name no sender, and no node sends it Raft messages.
 
 // presence says where a member is, as far as this node can tell.
 type presence uint8
@@ -100,6 +106,8 @@ func (n *Node) learnOwnAddress(m Message) {
 		heard.firstTick = self.firstTick
 		accept = true
 	case n.founding != notFounding, isMember && heard.likelihood == unlisted:
+	case isMember && heard.likelihood == configured && !n.cfg.MayMove && !n.isNewCopy():
+		n.peers.unconfirmed = heard.address
 	case self.address == "":
 		accept = !isMember || n.isNewCopy() || heard.likelihood == recorded || expired
 	default:
@@ -113,6 +121,26 @@ func (n *Node) learnOwnAddress(m Message) {
 			heard.address, n.recordedAddress())
 	}
 	*self = heard
+}
+
+// CheckMove returns an error if the ID, Copy and Addresses of a Config describe a move: the member's address has given
+// way to a new one. Without Config.MayMove, such a node should not start, because it would name the original's nodes to
+// its clients. If a new address has only been added, it takes a running node to find out where that leads.
+func (m Membership) CheckMove(id uint64, copyName string, addresses []string) error {
+	m = m.inCopy(copyName)
+	home := m.member(id).Address
+	isNew := func(address string) bool { return !m.hasAddress(address) }
+	if home == "" || isPlaceholder(home) || slices.Contains(addresses, home) || !slices.ContainsFunc(addresses, isNew) {
+		return nil
+	}
+	return errors.New(describeUnconfirmedMove(home, "raft-nodes has other addresses"))
+}
+
+func describeUnconfirmedMove(home, finding string) string {
+	return fmt.Sprintf("this node has the disk of %s, but %s. If the disk is a copy, start it with raft-copy, or "+
+		"empty raft-dir to make this a new node. If it has moved, and cannot start at the old place again, confirm "+
+		"that by repeating the list of raft-nodes in raft-move-to. If it is still at that address, correct raft-nodes",
+		home, finding)
 }
 
 // hasNoAddress reports whether this node should have learned its address by now, but has not.

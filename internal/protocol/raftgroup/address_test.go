@@ -73,7 +73,7 @@ func (c *cluster) move(machines []*machine, addresses []string, lost ...*machine
 		if m.Up() {
 			m.stop(true)
 		}
-		m.address, m.addresses = addresses[i], addresses
+		m.address, m.addresses, m.mayMove = addresses[i], addresses, true
 		if slices.Contains(lost, m) {
 			m.wipe()
 		}
@@ -146,6 +146,14 @@ func TestOneNodeMovesWhileTheOthersRun(t *testing.T) {
 	m.addresses = slices.Clone(m.addresses)
 	m.addresses[slices.Index(m.addresses, m.address)] = "x"
 	m.address = "x"
+	m.start()
+	c.expectProblem("x", "but is reached at x")
+	c.Run(2 * unexpectedTimeouts * electionTimeout)
+	if c.leader().node.answers(id) {
+		t.Fatalf("the node has moved without a confirmation\n%s", c.describe())
+	}
+	m.stop(false)
+	m.mayMove = true
 	m.start()
 	c.settle()
 	c.verify()

@@ -78,32 +78,32 @@ func (n *Node) mayLeadCopy() bool {
 	return !n.isNewCopy() || (n.copyObstacle() == "" && !slices.ContainsFunc(n.peers.list, hasNewerLog))
 }
 
-// LastAddresses returns the addresses in the last membership of a log, whether or not that has committed.
-func LastAddresses(log Log) ([]string, error) {
+// LastMembership returns the last membership of a log, whether or not that has committed.
+func LastMembership(log Log) (Membership, error) {
 	encoded, err := log.Snapshot()
 	if err != nil {
-		return nil, err
+		return Membership{}, err
 	}
 	snap, err := decodeSnapshot(encoded)
 	if err != nil {
-		return nil, err
+		return Membership{}, err
 	}
 	membership := snap.Membership
 	last, _ := log.LastIndex() // cannot fail
 	for next := snap.Index + 1; next <= last; {
 		entries, err := log.Entries(next, last+1, maxMessageSize)
 		if err != nil {
-			return nil, fmt.Errorf("reading log entry %d: %w", next, err)
+			return Membership{}, fmt.Errorf("reading log entry %d: %w", next, err)
 		}
 		for _, e := range entries {
 			if e.GetType() != pb.EntryConfChange {
 				continue
 			}
 			if _, membership, err = decodeChange(e.GetData()); err != nil {
-				return nil, fmt.Errorf("log entry %d: %w", e.GetIndex(), err)
+				return Membership{}, fmt.Errorf("log entry %d: %w", e.GetIndex(), err)
 			}
 		}
 		next += uint64(len(entries))
 	}
-	return membership.Addresses, nil
+	return membership, nil
 }

@@ -42,6 +42,6 @@
 // The operator names addresses, and the leader keeps one voter at each of them. A node's ID is random and is stored
 // with its log, so a node that has lost its disk is a new node: it cannot vote with the promises of its predecessor.
 // It joins as a learner, and replaces the old voter when it has caught up (membership.go, founding.go).
-// A disk keeps its vote when it moves to another address (address.go). Copies of the disks can run as a group of
-// their own, next to the original (copy.go).
+// A disk keeps its vote when the operator moves it to another address (address.go). Copies of the disks can run as a
+// group of their own, next to the original (copy.go).
 package raftgroup

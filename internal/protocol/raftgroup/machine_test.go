@@ -49,6 +49,7 @@ type machine struct {
 	snapshots map[string]data
 	mayFound  bool
 	addresses []string
+	mayMove   bool
 	maxFormat int
 	initial   data // the dataset that it has before it joins a group
 	hasForked bool // it has committed writes that the group has lost, so its data is not checked
@@ -114,6 +115,7 @@ func (m *machine) start() {
 	if m.log, err = wal.Open(files, "/", wal.Options{SegmentSize: 2 << 10, CacheSize: 512}); err == nil {
 		m.node, err = New(Config{
 			ID: m.id, Addresses: m.addresses, ElectionTimeout: electionTimeout, SnapshotLogSize: 2 << 10,
+			MayMove:     m.mayMove,
 			MinLogSlack: 4 << 10, MaxEntrySize: 3 * writeSize / 2, MayFound: m.mayFound,
 			MinFormat: previousFormat, MaxFormat: m.maxFormat, MinPromise: minPromise,
 			HasData: m.initial.writes != 0, NewHistory: func() string { return fmt.Sprint(m.c.Rand.Uint64()) },

@@ -18,6 +18,8 @@ type Config struct {
 	// Addresses lists the founding nodes, including this one. Later, they tell a new node where to look, and a member
 	// where the group has moved.
 	Addresses []string
+	// MayMove is set if the operator has confirmed that the node's disk has moved to one of Addresses; see address.go.
+	MayMove bool
 	// Copy is the name of the copy of the group to which the node belongs, or "" for the original; see copy.go.
 	Copy string
 	// ElectionTimeout is the least time for which a follower waits for a silent leader before it starts an election.

@@ -82,6 +82,9 @@ type peer struct {
 // peers is what a node knows about the addresses of its group.
 type peers struct {
 	self location
+	// unconfirmed is the last address that has led to this node, but that it may not take without Config.MayMove.
+	unconfirmed string
+
 	list []*peer // one for each ID, in order of appearance
 	// judgedAt is the time of the last tick or message. A peer's age is measured against it and not against the clock,
 	// so that a peer that a call has found once is still there when the call looks it up again.

@@ -205,6 +205,9 @@ func (n *Node) memberStatus(member Member) MemberStatus {
 
 // problem returns the text for Status.Problem.
 func (n *Node) problem(s *Status) string {
+	if n.hasNoAddress() && n.peers.unconfirmed != "" {
+		return describeUnconfirmedMove(n.recordedAddress(), "is reached at "+n.peers.unconfirmed)
+	}
 	if p := n.excludedBy(); p != nil && n.leader == 0 {
 		return describeExclusion(p.Addresses)
 	}

@@ -108,9 +108,11 @@ func (g *group) arguments(n *node) []string {
 	if g.shards != 0 {
 		mode = []string{"--raft-cluster", "local"}
 	}
+	nodes := strings.Join(addresses, " ")
 	return slices.Concat(g.shared, mode, []string{
 		"--dir", n.dir, "--port", strconv.Itoa(n.port),
-		"--raft-group", g.name, "--raft-nodes", strings.Join(addresses, " "),
+		"--raft-group", g.name, "--raft-nodes", nodes,
+		"--raft-move-to", nodes, // the group follows --port
 	})
 }
 

@@ -29,7 +29,7 @@ var unshared = []struct {
 	names  []string
 }{
 	{"the group sets it for each node", []string{
-		"raft-group", "raft-nodes", "raft-cluster", "raft-port", "raft-proxy-port",
+		"raft-group", "raft-nodes", "raft-move-to", "raft-cluster", "raft-port", "raft-proxy-port",
 	}},
 	{"each node would need its own", []string{
 		"tls-port", "metrics-port", "raft-sentinel-port", "unixsocket", "pidfile", "audit-logfile",

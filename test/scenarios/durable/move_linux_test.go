@@ -18,6 +18,7 @@ func TestGroupMovesToNewAddresses(t *testing.T) {
 		n.Kill(t)
 	}
 	moved.Nodes[0].Dir, moved.Nodes[1].Dir = old.Nodes[2].Dir, old.Nodes[0].Dir
+	moved.Nodes[0].Moved, moved.Nodes[1].Moved = true, true
 	startAll(t, moved)
 	wantSampleData(t, moved)
 }

@@ -56,11 +56,12 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 }
 
 // withCurrentNodes wraps CONFIG REWRITE, which runs with the gate held exclusively. It brings raft-nodes up to date
-// first, so that the node can still find the group if it loses its disk.
+// first, so that the node can still find the group if it loses its disk. A move is over by then, so its confirmation
+// is dropped.
 func (g *Group) withCurrentNodes(rewrite engine.Handler) engine.Handler {
 	return func(s *engine.Session, c *command.Ctx) {
 		if status := g.Status(); len(status.Addresses) != 0 && !status.Moving {
-			g.cfg.RaftNodes = status.Addresses
+			g.cfg.RaftNodes, g.cfg.RaftMoveTo = status.Addresses, nil
 		}
 		rewrite(s, c)
 	}

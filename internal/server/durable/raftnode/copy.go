@@ -15,17 +15,24 @@ import (
 // With raft-copy, a node belongs to a copy of its group, for example for staging. The name is a part of each login on
 // the bus, the original's addresses are disregarded (see package raftgroup), and the dataset has a history of its own.
 
-// recordCopy makes a node's identity agree with raft-copy. It must be called before the node uses its log. An error
-// leaves the files unchanged.
-func (g *Group) recordCopy(self *raftdir.Identity, log *wal.Log) error {
-	name := g.cfg.RaftCopy
-	if self.Copy == name {
+// checkPlace makes sure that a disk at new addresses has been declared either a copy or moved. It must be called before
+// the node uses its log. An error leaves the files unchanged.
+func (g *Group) checkPlace(self *raftdir.Identity, log *wal.Log) error {
+	last, err := raftgroup.LastMembership(log)
+	switch {
+	case err != nil:
+		return fmt.Errorf("reading the Raft log in %s: %w", g.dir.Path, err)
+	case self.Copy != g.cfg.RaftCopy:
+		return g.recordCopy(self, last.Addresses)
+	case g.mayMove:
 		return nil
 	}
-	addresses, err := raftgroup.LastAddresses(log)
-	if err != nil {
-		return fmt.Errorf("reading the Raft log in %s: %w", g.dir.Path, err)
-	}
+	return last.CheckMove(self.ID, self.Copy, g.seeds)
+}
+
+// recordCopy makes a node's identity agree with a new raft-copy. The addresses are those in its log.
+func (g *Group) recordCopy(self *raftdir.Identity, addresses []string) error {
+	name := g.cfg.RaftCopy
 	if name == "" && len(addresses) != 0 {
 		return fmt.Errorf("%s belongs to a copy of the group; start it with 'raft-copy %s'. To make this node a "+
 			"member of the original instead, move that directory away", g.dir.Path, self.Copy)

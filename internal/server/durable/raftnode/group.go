@@ -107,6 +107,7 @@ type Group struct {
 	dir     raftdir.Dir
 	timeout time.Duration // raft-election-timeout
 	seeds   []string      // raft-nodes at startup
+	mayMove bool          // raft-move-to has confirmed them
 
 	ctx        context.Context
 	stop       context.CancelFunc
@@ -152,6 +153,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 		timeout: time.Duration(e.Cfg.RaftElectionTimeout) * time.Millisecond,
 		seeds:   e.Cfg.RaftNodes, worker: e.Space.NewWorker(), announce: make(chan struct{}, 1),
 		snapshotTurn: make(chan struct{}, 1), indexes: s.Indexes, closeCursors: s.CloseCursors,
+		mayMove: e.Cfg.ConfirmsRaftMove(),
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
 	g.initBus()
@@ -238,7 +240,7 @@ func (g *Group) openMember() (*member, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := g.recordCopy(&self, log); err != nil {
+	if err := g.checkPlace(&self, log); err != nil {
 		_ = log.Close() // nothing has been written
 		return nil, err
 	}

@@ -64,7 +64,7 @@ func minPromise(timeout time.Duration) time.Duration { return max(timeout/5, 200
 func (m *member) start(hasData bool) error {
 	g := m.group
 	node, err := raftgroup.New(raftgroup.Config{
-		ID: m.identity.ID, Addresses: g.seeds, Copy: g.cfg.RaftCopy, ElectionTimeout: g.timeout,
+		ID: m.identity.ID, Addresses: g.seeds, MayMove: g.mayMove, Copy: g.cfg.RaftCopy, ElectionTimeout: g.timeout,
 		SnapshotLogSize: g.cfg.RaftSnapshotLogSize, MinLogSlack: minLogSlack, MaxEntrySize: raftbus.MaxEntrySize,
 		MinFormat: raftgroup.MinFormat, MaxFormat: min(g.cfg.RaftMaxLogFormat, raftgroup.Format),
 		Capacity: g.space.StripeCapacity(), OnRoundTrip: g.timings.addRoundTrip,
