@@ -52,12 +52,6 @@ func (c *Config) RaftBusPort() int {
 	return c.PeerPort() + raftBusOffset
 }
 
-// ConfirmsRaftMove reports whether raft-move-to has the addresses of raft-nodes. The confirmation of an earlier move
-// thus does not pass to a copy of the machine, which needs other addresses.
-func (c *Config) ConfirmsRaftMove() bool {
-	return slices.Equal(slices.Sorted(slices.Values(c.RaftMoveTo)), slices.Sorted(slices.Values(c.RaftNodes)))
-}
-
 // checkRaftName returns the check for a parameter that names a group, a cluster or a copy.
 func checkRaftName(parameter string) func(name string) error {
 	return func(name string) error {

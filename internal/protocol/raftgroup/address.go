@@ -108,6 +108,9 @@ func (n *Node) learnOwnAddress(m Message) {
 	case n.founding != notFounding, isMember && heard.likelihood == unlisted:
 	case isMember && heard.likelihood == configured && !n.cfg.MayMove && !n.isNewCopy():
 		n.peers.unconfirmed = heard.address
+		if expired { // the previous address may belong to another node
+			*self = location{}
+		}
 	case self.address == "":
 		accept = !isMember || n.isNewCopy() || heard.likelihood == recorded || expired
 	default:

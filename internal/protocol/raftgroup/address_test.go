@@ -147,9 +147,8 @@ func TestOneNodeMovesWhileTheOthersRun(t *testing.T) {
 	m.addresses[slices.Index(m.addresses, m.address)] = "x"
 	m.address = "x"
 	m.start()
-	c.expectProblem("x", "but is reached at x")
 	c.Run(2 * unexpectedTimeouts * electionTimeout)
-	if c.leader().node.answers(id) {
+	if c.leader().node.answers(id) || !strings.Contains(m.node.Status().Problem, "but is reached at x") {
 		t.Fatalf("the node has moved without a confirmation\n%s", c.describe())
 	}
 	m.stop(false)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"vermilion/internal/config"
 	"vermilion/internal/persist/wal"
 	"vermilion/internal/protocol/raftgroup"
 	"vermilion/internal/protocol/replication"
@@ -14,6 +15,12 @@ import (
 
 // With raft-copy, a node belongs to a copy of its group, for example for staging. The name is a part of each login on
 // the bus, the original's addresses are disregarded (see package raftgroup), and the dataset has a history of its own.
+
+// confirmsMove reports whether raft-move-to has the addresses of raft-nodes. The confirmation of an earlier move thus
+// does not pass to a copy of the machine, which needs other addresses.
+func confirmsMove(cfg *config.Config) bool {
+	return slices.Equal(slices.Sorted(slices.Values(cfg.RaftMoveTo)), slices.Sorted(slices.Values(cfg.RaftNodes)))
+}
 
 // checkPlace makes sure that a disk at new addresses has been declared either a copy or moved. It must be called before
 // the node uses its log. An error leaves the files unchanged.

@@ -153,7 +153,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 		timeout: time.Duration(e.Cfg.RaftElectionTimeout) * time.Millisecond,
 		seeds:   e.Cfg.RaftNodes, worker: e.Space.NewWorker(), announce: make(chan struct{}, 1),
 		snapshotTurn: make(chan struct{}, 1), indexes: s.Indexes, closeCursors: s.CloseCursors,
-		mayMove: e.Cfg.ConfirmsRaftMove(),
+		mayMove: confirmsMove(e.Cfg),
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
 	g.initBus()
