@@ -42,12 +42,12 @@ func (c *Config) rereadSecret(name, path string) string {
 func (c *Config) PasswordAfterRewrite(accepts func(password []byte) bool) (password string, isElsewhere bool) {
 	filed := c.rereadSecret("requirepass", c.RequirepassFile)
 	switch {
-	case filed != "" && (filed == c.Requirepass || (c.passwordIsExternal() && accepts([]byte(filed)))):
+	case filed != "" && (filed == c.Requirepass || (c.PasswordIsExternal() && accepts([]byte(filed)))):
 		return filed, true
 	case c.password.isOverride && c.RequirepassFile == "" && c.Requirepass != c.password.value:
 		return c.password.value, true
 	}
-	return c.Requirepass, c.passwordIsExternal()
+	return c.Requirepass, c.PasswordIsExternal()
 }
 
 // PasswordAtRestart returns the value that requirepass would have at a start from the files as they are. If they cannot

@@ -208,16 +208,14 @@ func (s secretParam) stored() (value, file string) {
 	return *s.value, ""
 }
 
-// passwordIsExternal reports whether requirepass has come from a file of its own or from the environment. Neither it
+// PasswordIsExternal reports whether requirepass has come from a file of its own or from the environment. Neither it
 // nor its hash may then be written to another file.
-func (c *Config) passwordIsExternal() bool {
+func (c *Config) PasswordIsExternal() bool {
 	return slices.Contains(c.external, Pair{"requirepass", c.Requirepass})
 }
 
-// PasswordIsUnchanged reports whether requirepass has a value that the server has read, not only one from a command.
-func (c *Config) PasswordIsUnchanged() bool {
-	return c.Requirepass == c.password.value || c.passwordIsExternal()
-}
+// PasswordIsUnchanged reports whether requirepass has the value that it had at the start.
+func (c *Config) PasswordIsUnchanged() bool { return c.Requirepass == c.password.value }
 
 // PasswordOrigin names the source of requirepass. If yields is set, a password in the configuration takes precedence.
 func (c *Config) PasswordOrigin() (origin string, yields bool) {

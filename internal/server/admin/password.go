@@ -77,7 +77,8 @@ func (a *Admin) storedLines() func(line string) string {
 // agree with that, and for ACL LOAD with the current one.
 func (a *Admin) aclFileText(atRestart string) string {
 	current := a.cfg.Requirepass
-	isConfigured := atRestart != "" && (atRestart == current || (current != "" && a.cfg.PasswordIsUnchanged()))
+	wasRead := current != "" && (a.cfg.PasswordIsUnchanged() || a.cfg.PasswordIsExternal())
+	isConfigured := atRestart != "" && (atRestart == current || wasRead) // its source may have been edited since
 	var b strings.Builder
 	for _, line := range a.engine.Users.Lines(false) {
 		if isConfigured {
