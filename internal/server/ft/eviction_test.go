@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"vermilion/internal/net/resp"
+	"vermilion/internal/server/engine"
 	"vermilion/internal/server/ft"
 	"vermilion/internal/server/servertest"
 	"vermilion/internal/vector/hnsw"
@@ -124,6 +125,7 @@ func TestBackfillOfReplicaIgnoresLimit(t *testing.T) {
 	c.Do("EVAL", "for i = 1, ARGV[1] do redis.call('HSET', i, 'n', i) end", "0", fmt.Sprint(keys))
 	release := ft.HoldBackfills(ts.Engine)
 	wantOK(c, "ft.create i schema n numeric|replicaof 127.0.0.1 1|config set maxmemory 1000000")
+	ts.Engine.Conditions.Set(engine.AwaitsFirstSync, false) // as if the keys had come from the master
 	release()
 	if got := len(strings.Fields(found(c, "i", "*"))); got != keys {
 		t.Errorf("%d of %d keys are indexed", got, keys)
