@@ -119,6 +119,10 @@ func TestFindMaster(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}
+	demoted := fields{"role": "slave", "master_host": "a", "master_port": "0"}
+	if got := findMaster(servers, []fields{replica, replica, demoted}); got != "c:1" {
+		t.Errorf("got %s while c:1 hands over", got)
+	}
 }
 
 func writeFiles(t *testing.T, dir string, files map[string]string) {

@@ -83,6 +83,9 @@ func findMaster(servers []string, infos []fields) string {
 			return servers[i]
 		case "slave":
 			master = net.JoinHostPort(info["master_host"], info["master_port"])
+			if info["master_port"] == "0" { // a master that is handing over
+				master = servers[i]
+			}
 		}
 	}
 	return master

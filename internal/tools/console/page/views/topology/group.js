@@ -51,8 +51,11 @@ export class Server {
 export const address = (host, port) => (String(host).includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
 
 // masterOf returns the host of a server's master, or '' for a master and for a node of a Raft group without a leader.
+// A master that hands over in a failover follows port 0 meanwhile, which is no server.
 const masterOf = (info) =>
-	info?.role === 'slave' && info.raft_leader !== '' ? address(info.master_host, info.master_port) : '';
+	info?.role === 'slave' && info.raft_leader !== '' && info.master_port !== 0
+		? address(info.master_host, info.master_port)
+		: '';
 
 // Group is the set of servers. Each refresh discovers it again, starting from the known hosts.
 export class Group {
