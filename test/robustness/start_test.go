@@ -27,6 +27,7 @@ func TestRefusedStarts(t *testing.T) {
 		conf  string // contents of redis.conf; no file if empty
 		stdin string
 		args  []string
+		hint  string // a line that only our server adds
 	}{
 		{name: "unknown parameter", conf: "port 0\nno-such-parameter 1\n"},
 		{name: "unknown parameter without a value", conf: "# comment\n\nfoo\n"},
@@ -42,7 +43,7 @@ func TestRefusedStarts(t *testing.T) {
 		{name: "bad output limit", conf: "client-output-buffer-limit foo 1 2 3\n"},
 		{name: "bad directory", conf: "dir /no/such/directory\n"},
 		{name: "include that does not exist", conf: "include /no/such/file.conf\n"},
-		{name: "include with an error in it", conf: "include INCLUDED\n"},
+		{name: "include with an error in it", conf: "include INCLUDED\n", hint: "\nThat is line 3 of DIR/included.conf."},
 		{name: "rename of an unknown command", conf: "rename-command NOSUCH x\n"},
 		{name: "bad facility", conf: "syslog-facility loud\n"},
 		{name: "bad title", conf: "proc-title-template {nothing}\n"},
@@ -83,7 +84,7 @@ func TestRefusedStarts(t *testing.T) {
 			if exits[1] != 1 || strings.Contains(texts[1], "not listen anywhere") {
 				t.Fatalf("the real server ends with exit code %d, this case is none:\n%s", exits[1], texts[1])
 			}
-			if exits[0] != exits[1] || texts[0] != texts[1] {
+			if exits[0] != exits[1] || texts[0] != texts[1]+c.hint {
 				t.Errorf("ours: exit %d\n%s\nreal: exit %d\n%s", exits[0], texts[0], exits[1], texts[1])
 			}
 		})
