@@ -322,7 +322,8 @@ func TestWrongConfiguration(t *testing.T) {
 				}
 				i.wantRefused(t, c.stdin, args,
 					`(?:^|\n)\n\*\*\* FATAL CONFIG FILE ERROR \(Redis (7\.0\.\d+|`+regexp.QuoteMeta(config.RedisVersion)+`)\) \*\*\*\n`+
-						`(?:Reading .*\n)?`+regexp.QuoteMeta(c.want)+`(?:Did you mean .*\n)?$`)
+						`(?:Reading .*\n)?`+regexp.QuoteMeta(c.want)+
+						`(?:That is line 1 of \.\./conf\.d/a\.conf\.\n)?(?:Did you mean .*\n)?$`)
 			})
 		})
 	}
