@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -108,7 +109,8 @@ func (p *process) checkStartLog(t *testing.T) {
 	}
 }
 
-// checkFiles checks that the server has written only its log and its PID file, both in dir.
+// checkFiles checks that the server has written only its log, its PID file and, in the case of ours, the files of the
+// journal, all in dir.
 func (p *process) checkFiles(t *testing.T) {
 	t.Helper()
 	for dir, want := range map[string]string{"src": "redis-server", "data": "redis-test.log redis-test.pid"} {
@@ -116,6 +118,9 @@ func (p *process) checkFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
+		files = slices.DeleteFunc(files, func(path string) bool {
+			return path == p.path("data/dump_test.rdb.journal.1") || path == p.path("data/dump_test.rdb.state")
+		})
 		for i := range files {
 			files[i] = filepath.Base(files[i])
 		}
