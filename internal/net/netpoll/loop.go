@@ -66,14 +66,15 @@ type Loop struct {
 	resumedSpare []*Conn // double buffer for resumed
 	sentSpare    []*Conn // double buffer for sent
 
-	alarm     alarm
-	nextTick  time.Time
-	lastStall Stall     // the last long delay of a tick
-	idle      bool      // this turn has had no events
-	quiet     bool      // there have been no events since the last tick
-	mayRest   bool      // result of the last Handler.Tick; if true, the next tick is delayed while there are no events
-	deadline  time.Time // deadline for stopping; zero if the loop is not stopping
-	count     Stats
+	alarm      alarm
+	nextTick   time.Time
+	lastStall  Stall     // the last long delay of a tick
+	idle       bool      // this turn has had no events
+	quiet      bool      // there have been no events since the last tick
+	mayRest    bool      // result of the last Handler.Tick; if true, the next tick is delayed while there are no events
+	wokeOthers bool      // a goroutine of the portable transport has been woken since the last sleep
+	deadline   time.Time // deadline for stopping; zero if the loop is not stopping
+	count      Stats
 
 	lastTurn atomic.Int64 // end of the last turn, in nanoseconds since Poll.began
 

@@ -79,8 +79,9 @@ func (e *epoll) sleep(l *Loop) int {
 	}
 	if e.sleepRate.frequent {
 		e.parked.end()
-		if now-e.lastYield >= yieldEvery && l.leaveThread() {
-			e.lastYield = now
+		// A goroutine that the loop has woken waits on the loop's P, and another thread takes it only after a sleep.
+		if (l.wokeOthers || now-e.lastYield >= yieldEvery) && l.leaveThread() {
+			e.lastYield, l.wokeOthers = now, false
 			e.timer.stop()
 			if now-e.lastThreadWake >= wakeEvery {
 				e.lastThreadWake = now

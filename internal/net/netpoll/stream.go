@@ -243,7 +243,7 @@ func (s *stream) updateReading() {
 	if s.granted || !s.started || s.Closing() || isFull {
 		return
 	}
-	s.granted = true
+	s.granted, s.loop.wokeOthers = true, true
 	s.grant <- struct{}{}
 }
 
@@ -263,6 +263,7 @@ func (s *stream) send() {
 }
 
 func (s *stream) wakeWriter() {
+	s.loop.wokeOthers = true
 	if s.wake == nil {
 		s.wake = make(chan struct{}, 1)
 		s.writer.Go(crash.Guarded(s.writeAll))
