@@ -63,9 +63,9 @@ func (l *Loop) removeTimeout(b *Blocked) {
 func (l *Loop) due(b *Blocked) bool { return b.nextWakeup() < l.Worker.Now }
 
 // setAlarm sets the loop's alarm for the earliest wakeup. An idle loop with many blocked commands handles them in
-// batches, at most maxGap apart, because waking up costs far more than a timeout. Redis does so every 100 ms.
+// batches, at most maxGap apart, because waking up costs far more than a timeout. Redis has the same gap.
 func (l *Loop) setAlarm() {
-	const maxWaitMs, gapPerCommand, maxGap = 24 * 3600 * 1000, 500 * time.Microsecond, 50 * time.Millisecond
+	const maxWaitMs, gapPerCommand, maxGap = 24 * 3600 * 1000, time.Millisecond, 100 * time.Millisecond
 	now, ms := time.Now(), l.timeouts[0].nextWakeup()-l.Engine.Space.Now().UnixMilli()
 	wait := time.Duration(min(max(ms, 0), maxWaitMs)+1) * time.Millisecond
 	latest := max(wait, min(time.Duration(len(l.timeouts))*gapPerCommand, maxGap))
