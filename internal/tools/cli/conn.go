@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/logfile"
+	"vermilion/internal/net/netpoll"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/remote"
 )
@@ -88,8 +89,12 @@ func (r *DialOptions) resolve(host string) (*net.IPAddr, error) {
 // dial connects and, if TLS is enabled, performs the handshake. Invalid TLS options yield a tlsError.
 func (c *CLI) dial(socket, host string, port int) (net.Conn, error) {
 	plain, err := c.opt.Dial.dial(socket, host, port)
-	if err != nil || !c.opt.TLS.On {
-		return plain, err
+	if err != nil {
+		return nil, err
+	}
+	plain = netpoll.WithRawIO(plain) // a scan makes a round trip for every ten keys
+	if !c.opt.TLS.On {
+		return plain, nil
 	}
 	secured, err := c.opt.TLS.client(plain, host)
 	if err != nil {
