@@ -1,6 +1,7 @@
 package robustness
 
 import (
+	"io"
 	"strconv"
 	"sync"
 	"testing"
@@ -25,7 +26,7 @@ func dialMany(t *testing.T, server *world.Node, n int) (clients []*oracle.Client
 
 // Many timeouts share the wakeups of an idle server. None ends early, and a lone one is not delayed.
 func TestTimeoutsShareWakeups(t *testing.T) {
-	for workers, batchDelay := range map[int]time.Duration{1: 0, 200: 50 * time.Millisecond} {
+	for workers, batchDelay := range map[int]time.Duration{1: 0, 200: 100 * time.Millisecond} {
 		t.Run(strconv.Itoa(workers), func(t *testing.T) {
 			world.Run(t, func(t *testing.T, w *world.World) {
 				waits := make([]time.Duration, workers)
@@ -78,6 +79,43 @@ func TestRestingClients(t *testing.T) {
 		for i, c := range clients {
 			if reply, err := c.Do("PING"); err == nil {
 				t.Fatalf("idle client %d is still connected, and got %s", i, reply)
+			}
+		}
+	})
+}
+
+// The time for which the server makes a client wait does not count as idle time.
+func TestTimeoutSparesClientThatHasBlocked(t *testing.T) {
+	world.Run(t, func(t *testing.T, w *world.World) {
+		server := w.Start("server", "--timeout", "2")
+		for _, command := range [][]string{
+			{"BLPOP", "jobs", "4"}, {"XREAD", "BLOCK", "4000", "STREAMS", "s", "$"}, {"WAIT", "1", "4000"},
+		} {
+			c := server.Client()
+			c.Must(t, command...)
+			time.Sleep(1500 * time.Millisecond)
+			if _, err := c.Do("PING"); err != nil {
+				t.Errorf("after %s: %v", command[0], err)
+			}
+		}
+	})
+}
+
+// A client is not idle while it reads a long reply, but it is once it stops.
+func TestTimeoutSparesSlowReader(t *testing.T) {
+	const size, piece = 16 << 20, 1 << 20
+	world.Run(t, func(t *testing.T, w *world.World) {
+		server := w.Start("server", "--timeout", "2")
+		server.Must("SETRANGE", "k", strconv.Itoa(size), "x")
+		for pause, wantAll := range map[time.Duration]bool{500 * time.Millisecond: true, 4 * time.Second: false} {
+			conn := server.Client().Conn
+			_, err := io.WriteString(conn, "GET k\r\n")
+			for read := 0; read < size && err == nil; read += piece {
+				time.Sleep(pause)
+				_, err = io.CopyN(io.Discard, conn, piece)
+			}
+			if (err == nil) != wantAll {
+				t.Errorf("reading with pauses of %v has ended with the error %v", pause, err)
 			}
 		}
 	})

@@ -310,7 +310,7 @@ func (s *Session) Unblock(b *Blocked, reply []byte) {
 	if s.Blocked != b { // the session has been closed
 		return
 	}
-	s.Blocked = nil
+	s.Blocked, s.lastActive = nil, s.Loop.Worker.Now
 	s.owesAck = s.owesAck || (b.row != nil && b.row.Flags&cmdtable.Write != 0)
 	if s.Loop.Engine.Diagnostics.Audit != nil {
 		s.auditUnblocked(b, reply)

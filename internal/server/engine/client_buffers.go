@@ -154,11 +154,15 @@ func (l *Loop) dropSlowReplicas() {
 // readGraceMs is how long a client may read nothing while clients have too much memory.
 const readGraceMs = 5000
 
-// noteProgress restarts the grace period unless output has been waiting in vain since the last tick.
+// noteProgress records whether the client has read since the last tick. It restarts the grace period unless output has
+// been waiting in vain.
 func (s *Session) noteProgress(now int64) {
 	sent := s.traffic.output - int64(s.Buffers.Unsent)
 	if sent > s.sentBytes || s.stalledSince == 0 || s.Conn.IsHeld() {
 		s.stalledSince = now
+	}
+	if sent > s.sentBytes {
+		s.sentAt = now
 	}
 	s.sentBytes = sent
 	if s.Buffers.Unsent == 0 {

@@ -84,6 +84,7 @@ type Session struct {
 	// the values of unsent zero-copy replies, which are kept unchanged in the keyspace; oldest first
 	pinned       []keyspace.PinnedBuffer
 	sentBytes    int64 // the output that the kernel had accepted at the last tick
+	sentAt       int64 // the last tick at which sentBytes had grown, in Unix ms
 	stalledSince int64 // the tick since which output has waited without progress, in Unix ms; 0 if none waits
 	inputWanted  int   // the size of the large command that it waits to send, or is sending; see admitInput
 	receiveStart int64 // when receiveInPlace last switched the input buffer, in Unix ms
@@ -148,7 +149,7 @@ func (s *Session) InMulti() bool { return s.multi != nil }
 // unknown.
 func (s *Session) LastRow() *cmdtable.Row { return s.lastRow }
 
-// LastActive returns the time of the client's latest input, in Unix ms.
+// LastActive returns the time of the client's latest input, or at which its blocked command ended, in Unix ms.
 func (s *Session) LastActive() int64 { return s.lastActive }
 
 // MemoryUsage returns the session's size in bytes, as of the last CountMemory.
@@ -389,7 +390,7 @@ func (s *Session) tick() {
 	s.queryBuffer.resize(now-s.lastActive, s.Buffers.Unread, s.Parser.Want())
 	limit := int64(s.Loop.Engine.Cfg.Timeout) * 1000
 	waits := s.monitoring || s.halted() || s.Conn.IsHeld()
-	if limit > 0 && s.SilentFor(now) > limit && s.Class == config.ClientNormal && !waits {
+	if limit > 0 && min(s.SilentFor(now), now-s.sentAt) > limit && s.Class == config.ClientNormal && !waits {
 		s.Loop.Engine.Log.Verbosef("Closing idle client")
 		s.Kill(netpoll.ErrTimeout)
 	}

@@ -83,6 +83,7 @@ func (e *Engine) applyClockStep(delta time.Duration) {
 			s.created += ms
 			s.lastActive += ms
 			ShiftTime(&s.softSince, ms)
+			ShiftTime(&s.sentAt, ms)
 			ShiftTime(&s.stalledSince, ms)
 		}
 	}
