@@ -215,6 +215,7 @@ func (p *Proxy) runLink(r *route, d *dial) {
 	}
 	stop := context.AfterFunc(r.ctx, crash.Guarded(d.link.retire))
 	defer stop()
+	go crash.Guarded(d.link.watchReaders)()
 	d.link.answerPings()
 }
 

@@ -48,6 +48,7 @@ type relay struct {
 	reported   sync.Once    // the client's hangup
 	gaveUp     atomic.Bool  // see netpoll.Hangup
 	nextCheck  time.Time    // the write deadline of leader; used only by requestWriter
+	delivered  uint64       // see netpoll.Delivered; used only by noteReading
 
 	requestsEnded, repliesEnded chan struct{}
 }
@@ -172,6 +173,14 @@ func (r replyWriter) Write(p []byte) (int, error) {
 	}
 	r.client.SetWriteDeadline(time.Now().Add(stallTimeout))
 	return r.socket.Write(p)
+}
+
+// noteReading restarts stallTimeout if the client has received more since the last call.
+func (r *relay) noteReading() {
+	if delivered := netpoll.Delivered(r.client); delivered != r.delivered {
+		r.delivered = delivered
+		r.client.SetWriteDeadline(time.Now().Add(stallTimeout))
+	}
 }
 
 // limitSilence makes the relay end once the leader has sent nothing for the given time.

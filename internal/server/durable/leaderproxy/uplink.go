@@ -96,6 +96,21 @@ func (u *uplink) answerPings() {
 	}
 }
 
+// watchReaders keeps the relays of slow readers alive, whose single writes can outlast stallTimeout. It returns when
+// the link has ended.
+func (u *uplink) watchReaders() {
+	for {
+		select {
+		case <-u.session.CloseChan():
+			return
+		case <-time.After(stallTimeout / 6):
+		}
+		for _, r := range u.activeSince(0) {
+			r.noteReading()
+		}
+	}
+}
+
 // awaitPing reads the control stream up to the next ping.
 func (u *uplink) awaitPing() error {
 	for message := make([]byte, 4); ; {
