@@ -61,6 +61,9 @@ func execMulti(s *Session, c *command.Ctx) {
 
 // clearExpired calls command.Ctx.ClearExpired for the keys of each queued write, in the database in which it will run.
 func (s *Session) clearExpired(c *command.Ctx, t *transaction) bool {
+	if invariants.Enabled { // expiry is the server's own work, and EXEC's ACL scope has only the present database
+		defer c.W.SetScope(nil)()
+	}
 	defer func(db *keyspace.DB) { c.DB = db }(c.DB)
 	fromArg, fromKey := 0, 0
 	for _, q := range t.commands {
