@@ -71,16 +71,21 @@ func (s *Startup) Load() (err error) {
 }
 
 // choose decides which files to load.
-func (s *Startup) choose() (err error) {
+func (s *Startup) choose() error {
 	p := s.persist
-	if err := p.dir.Open(); err != nil && !errors.Is(err, fsys.ErrLocked) {
-		return err
-	}
 	var aofPaths []string
 	if p.AOF.Set.Exists() {
 		aofPaths = p.AOF.Set.Paths()
 	}
-	s.choice = p.dir.Choose(aofPaths, s.appendOnly)
+	var err error
+	// A shutdown in between would take the unread record for an empty one, and remove it.
+	p.Loaders[0].Exclusively(func() {
+		err = p.dir.Open()
+		s.choice = p.dir.Choose(aofPaths, s.appendOnly)
+	})
+	if err != nil && !errors.Is(err, fsys.ErrLocked) {
+		return err
+	}
 	rdbName, aofName := filepath.Base(p.dir.RDB), p.AOF.Set.DirName
 	const overruled = "Loading %s although appendonly is %s, because %s. To load %s instead, move %[1]s away."
 	if s.choice.Reason != "" && s.choice.AOF {
@@ -92,8 +97,9 @@ func (s *Startup) choose() (err error) {
 		s.choice.Base = ""
 	} else if s.choice.Journal.Part != 0 {
 		s.parts, err = p.dir.Find(s.choice.Journal)
+		return err
 	}
-	return err
+	return nil
 }
 
 // hasJournal reports whether the journal has data that the RDB file may lack.
