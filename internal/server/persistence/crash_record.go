@@ -52,6 +52,7 @@ type crashRecordFile struct {
 	mu       simtime.Mutex // held while the file is written; guards the fields below
 	record   crashRecord   // what the file should hold
 	failedAt time.Time     // when the last write has failed, or zero
+	dirtyAt  time.Time     // when the file was first written since its last sync, or zero
 	closed   bool
 	// unsynced is the replication offset that the AOF will have once it is synced up to the position unsyncedEnd.
 	unsynced, unsyncedEnd int64
@@ -126,7 +127,7 @@ func (p *Persistence) RecordReplicas(count int) {
 	next.Stopped = false
 	p.noteAOFProgress(&next)
 	mustRetry := !c.failedAt.IsZero() && time.Since(c.failedAt) > time.Second
-	if next == c.record && !mustRetry {
+	if next == c.record && !mustRetry && !c.syncIsDue() {
 		c.mu.Unlock()
 		return
 	}
@@ -191,9 +192,14 @@ func (p *Persistence) writeCrashRecord(next crashRecord) {
 	if c.closed || (next.Replicas == 0 && old.Replicas == 0) {
 		return
 	}
-	// AOFOffset grows all the time, and needs no sync, because an older value is true as well.
 	old.AOFOffset = next.AOFOffset
-	err := next.write(p.engine.FS, c.path, next != old || !c.failedAt.IsZero())
+	sync := next != old || !c.failedAt.IsZero() || c.syncIsDue()
+	if sync {
+		c.dirtyAt = time.Time{}
+	} else if c.dirtyAt.IsZero() {
+		c.dirtyAt = time.Now()
+	}
+	err := next.write(p.engine.FS, c.path, sync)
 	if err == nil {
 		c.failedAt = time.Time{}
 		return
@@ -202,6 +208,12 @@ func (p *Persistence) writeCrashRecord(next crashRecord) {
 		p.log.Noticef("Can't record the replicas to wait for after a crash: %v", err)
 	}
 	c.failedAt = time.Now()
+}
+
+// syncIsDue reports whether a new AOFOffset has waited long enough for a sync. It grows all the time, and an older
+// value is true as well, but matches more backups. The caller must hold mu.
+func (c *crashRecordFile) syncIsDue() bool {
+	return !c.dirtyAt.IsZero() && time.Since(c.dirtyAt) > time.Second
 }
 
 func (r crashRecord) write(files fsys.FS, path string, sync bool) error {
