@@ -28,6 +28,9 @@ type Loop struct {
 
 	sessionsByID map[int64]*Session // an index of Sessions
 	remotePorts  []uint16           // the peer port of each element of Sessions; scanning it causes few cache misses
+	// restsSince has the last tick of each of Sessions in Unix ms, or 0 if input, output or a postponed command needs
+	// the next one. In a field of Session, it would cost each tick a cache miss per idle client.
+	restsSince []int64
 
 	batch        []ParsedCommand   // see parseBatch
 	input        []byte            // the session's input from the start of the batch on
@@ -628,9 +631,13 @@ func (e *Engine) Tick(nl *netpoll.Loop, now time.Time) (mayIdle bool) {
 	}
 	l.Enter()
 	mayIdle = len(e.Hooks.ticks) == 0 && !e.Conditions.Any(postponingConditions)
+	restMs := len(l.Sessions) // for a session that has nothing to do, so that a loop visits 1,000 of them per second
+	if e.Cfg.Timeout != 0 {
+		restMs = min(restMs, 1000) // as in Redis
+	}
 	for i := len(l.Sessions) - 1; i >= 0; i-- {
-		// A session that has nothing to do rests for 1 ms per session of the loop, and as in Redis at most a second.
-		if s := l.Sessions[i]; uint64(l.Worker.Now-s.restsSince) >= uint64(min(len(l.Sessions), 1000)) {
+		if uint64(l.Worker.Now-l.restsSince[i]) >= uint64(restMs) {
+			s := l.Sessions[i]
 			s.tick()
 			mayIdle = mayIdle && s.Buffers.Unsent == 0
 		}

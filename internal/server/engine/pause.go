@@ -203,7 +203,8 @@ func (s *Session) mustWait(row *cmdtable.Row) bool {
 
 // postpone leaves the current command and all later input unexecuted until the session is resumed.
 func (s *Session) postpone() {
-	s.postponed, s.restsSince = true, 0
+	s.postponed = true
+	s.restFrom(0)
 	s.Conn.PauseRead()
 	s.Parser.Reset() // any partly parsed later command will be parsed again
 }

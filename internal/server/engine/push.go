@@ -20,7 +20,7 @@ func (s *Session) Push(msg []byte) {
 		return
 	}
 	s.Conn.Write(msg)
-	s.restsSince = 0
+	s.restFrom(0)
 	l.Count.NetOutput += int64(len(msg))
 	s.account.On(l.Index).Output += int64(len(msg))
 	s.traffic.output += int64(len(msg))

@@ -51,6 +51,7 @@ func (l *Loop) add(s *Session) {
 	s.index = len(l.Sessions)
 	l.Sessions = append(l.Sessions, s)
 	l.remotePorts = append(l.remotePorts, s.Conn.Remote.Port())
+	l.restsSince = append(l.restsSince, 0)
 	l.sessionsByID[s.ID] = s
 }
 
@@ -63,5 +64,7 @@ func (l *Loop) remove(s *Session) {
 	l.Sessions = l.Sessions[:last]
 	l.remotePorts[s.index] = l.remotePorts[last]
 	l.remotePorts = l.remotePorts[:last]
+	l.restsSince[s.index] = l.restsSince[last]
+	l.restsSince = l.restsSince[:last]
 	delete(l.sessionsByID, s.ID)
 }

@@ -53,7 +53,6 @@ type Session struct {
 	fd         int   // the socket, for CLIENT LIST
 	created    int64 // Unix ms
 	lastActive int64 // see LastActive
-	restsSince int64 // the last tick, in Unix ms; 0 if input, output or a postponed command needs the next one
 	lastRow    *cmdtable.Row
 
 	values   *readahead.Window // the cold values of its next commands, or nil; see tier.go
@@ -253,7 +252,8 @@ func (s *Session) updateBufferStats(c *netpoll.Conn, unread int) {
 	if s.IsClosed() {
 		return
 	}
-	s.lastActive, s.restsSince = l.Worker.Now, 0
+	s.lastActive = l.Worker.Now
+	s.restFrom(0)
 	s.Buffers.Unread = unread - s.Parser.Parsed()
 	needed := max(unread, s.Parser.Want()) // the buffer is about to grow for a large argument
 	s.Buffers.InputCap = 0                 // the connection frees its buffer if all input has been consumed
@@ -351,10 +351,17 @@ func (s *Session) SilentFor(nowMs int64) int64 {
 	return nowMs - max(s.lastActive, s.Loop.Engine.lastStallEnd)
 }
 
+// restFrom sets the session's element of Loop.restsSince, unless the session has left the loop.
+func (s *Session) restFrom(ms int64) {
+	if l := s.Loop; s.index < len(l.Sessions) && l.Sessions[s.index] == s {
+		l.restsSince[s.index] = ms
+	}
+}
+
 // tick does the session's periodic work.
 func (s *Session) tick() {
 	now := s.Loop.Worker.Now
-	s.restsSince = 0
+	s.restFrom(0)
 	if !s.Auth.Authenticated { // the default user may have gained or lost its password
 		s.trackAuth()
 	}
@@ -384,7 +391,7 @@ func (s *Session) tick() {
 		return
 	}
 	if s.Buffers.Unsent == 0 && !s.postponed && s.preauth == nil && !s.IsReplica() && !s.Conn.HasReceiveBuffer() {
-		s.restsSince = now
+		s.restFrom(now)
 	}
 	s.replyBuffer.resize(s.Loop, now, s.Buffers.Backlog)
 	s.queryBuffer.resize(now-s.lastActive, s.Buffers.Unread, s.Parser.Want())
