@@ -338,7 +338,16 @@ func (q *geoQuery) compare(a, b *geoHit) int {
 	return cmp.Compare(geohash.Distance(q.area.Center, a.point()), geohash.Distance(q.area.Center, b.point()))
 }
 
-// find collects the members of z that are inside the area.
+// dropSurplus keeps only the best members for a small COUNT, before the buffer grows too large to be reused. Another
+// member must follow, so that mayDifferInRedis still sees more than COUNT.
+func (q *geoQuery) dropSurplus() {
+	if len(q.members) == maxRetainedHits/2 && q.count != 0 && q.count <= maxPartialSort {
+		q.sort(q.members, int(q.count))
+		q.members = q.members[:q.count]
+	}
+}
+
+// find collects the members of z that are inside the area, or at least those that the result needs.
 func (q *geoQuery) find(z types.ZSet) {
 	var buf [9]geohash.Range
 	finder, center := q.area.Finder(), geohash.NewCenter(q.area.Center)
@@ -356,6 +365,7 @@ func (q *geoQuery) find(z types.ZSet) {
 			if q.order != 0 {
 				m.haversine = center.Haversine(at)
 			}
+			q.dropSurplus()
 			q.members = append(q.members, m)
 			if q.any && int64(len(q.members)) == q.count {
 				return

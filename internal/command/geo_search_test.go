@@ -14,7 +14,7 @@ import (
 func TestNearestOfMany(t *testing.T) {
 	r := newRunner(t)
 	rng := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
-	for i := range 300 {
+	for i := range 2 * maxRetainedHits {
 		lon, lat := fmt.Sprint(2+float64(rng.IntN(20))/100), fmt.Sprint(48+float64(rng.IntN(20))/100)
 		r.do("GEOADD", "k", lon, lat, "place:"+strconv.Itoa(i))
 	}
