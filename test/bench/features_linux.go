@@ -148,6 +148,13 @@ func (f feature) measure(s *site, n int) (float64, error) {
 	if err != nil {
 		return 0, err
 	}
+	if !f.group { // a lone request costs half as much whenever the kernel puts client and server on one core
+		release, err := pinThread(loadCPU)
+		if err != nil {
+			return 0, err
+		}
+		defer release()
+	}
 	return f.work(s, n)
 }
 

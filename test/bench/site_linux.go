@@ -43,7 +43,7 @@ func (s *site) start(f feature) (err error) {
 	if f.group {
 		nodes, err = startReplicated(s.bin, 2, alwaysArgs...)
 	} else {
-		nodes[0], err = startTCP(s.bin, nil, f.args...)
+		nodes[0], err = startTCP(s.bin, serverCPU, f.args...)
 	}
 	if err != nil {
 		return err
