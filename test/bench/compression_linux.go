@@ -78,21 +78,17 @@ func measureStrings(b *bench, records []string) ([]*table, error) {
 	return []*table{t, hot, loading}, err
 }
 
-// measureLoading restarts each server from its own RDB file, which also determines whether it compresses.
+// measureLoading restarts each server from its own RDB file, and measures until it is ready. Compression comes later.
 func measureLoading(b *bench, on, off *server) (*table, error) {
 	t := &table{columns: []string{"Compression on", "Compression off"}, ratios: true}
 	t.caption = fmt.Sprintf("CPU time of Vermilion in ms. Medians of %d rounds.", b.rounds)
-	const name = "Starting and loading an RDB file of those strings"
+	const name = "Starting and loading an RDB file of those strings, until the server is ready"
 	return t, compareOne(t, b.rounds, []*server{on, off}, name, func(srv *server) (float64, error) {
 		if err := srv.restart(); err != nil {
 			return 0, err
 		}
-		cpu, cpuErr := cpuTime(srv.PID())
-		count, err := infoField(srv.client, "compressed_values")
-		if err == nil && (count != 0) != (srv == on) {
-			err = fmt.Errorf("%d values are compressed after loading", count)
-		}
-		return ms(cpu), cmp.Or(cpuErr, err)
+		cpu, err := cpuTime(srv.PID())
+		return ms(cpu), err
 	})
 }
 
