@@ -14,6 +14,9 @@ import (
 	"vermilion/test/world"
 )
 
+// tooMuchData is the reason for skipping the tests that copy ten times maxmemory several times.
+const tooMuchData = "it would take several minutes"
+
 // churnUntil keeps writing until cond is true.
 func (m *mirror) churnUntil(w *world.World, description string, cond func() bool) {
 	w.Await(description, func() bool {
@@ -23,6 +26,7 @@ func (m *mirror) churnUntil(w *world.World, description string, cond func() bool
 }
 
 func TestMasterAndReplicas(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, tooMuchData)
 	world.Run(t, func(t *testing.T, w *world.World) {
 		master := w.Start("master", tenfoldArgs(t)...)
 		m := newMirror(w, connect(t, master), tenfold(t))
@@ -78,6 +82,7 @@ func TestStalledReplica(t *testing.T) {
 }
 
 func TestSave(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, tooMuchData)
 	world.Run(t, func(t *testing.T, w *world.World) {
 		n := w.Start("server", tenfoldArgs(t)...)
 		m := newMirror(w, connect(t, n), tenfold(t))
@@ -100,6 +105,7 @@ func TestSave(t *testing.T) {
 }
 
 func TestRestartFromAOF(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, tooMuchData)
 	world.Run(t, func(t *testing.T, w *world.World) {
 		n := w.Start("server", tenfoldArgs(t, "--appendonly", "yes", "--auto-aof-rewrite-percentage", "0")...)
 		m := newMirror(w, connect(t, n), tenfold(t))
@@ -122,6 +128,7 @@ func TestRestartFromAOF(t *testing.T) {
 }
 
 func TestGroup(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, tooMuchData)
 	world.Run(t, func(t *testing.T, w *world.World) {
 		g := grouptest.New(t, simulated.In(w, grouptest.Options{Args: []string{"--raft-snapshot-log-size", "1mb"}}))
 		first, second, untiered := g.Nodes[0], g.Nodes[1], g.Nodes[2]
@@ -194,6 +201,7 @@ func moveSlot(w *world.World, source, target client, begin func()) {
 func isMoved(reply oracle.Reply) bool { return strings.HasPrefix(string(reply.Raw), "-MOVED") }
 
 func TestMovedSlot(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, tooMuchData)
 	story(t, "gossip", func(t *testing.T, w *world.World) {
 		cluster := clustertest.New(t, w, tenfoldArgs(t, "--appendonly", "no")...)
 		cluster.Form(2, 0)
