@@ -307,7 +307,12 @@ addEventListener('sessionend', () =>
 	api
 		.session(commands, false)
 		.then(startSession)
-		.catch(() => showLogin('Your session has ended. Please log in again.')),
+		.catch(() => {
+			// Each pending request reports the end, and a new form would lose what has been typed.
+			if (!document.querySelector('main.login')) {
+				showLogin('Your session has ended. Please log in again.');
+			}
+		}),
 );
 addEventListener('keydown', (event) => {
 	const view = event.altKey && availableViews()[Number(event.code.replace('Digit', '')) - 1];
