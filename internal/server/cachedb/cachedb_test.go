@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"vermilion/internal/config"
-	"vermilion/internal/server"
 	"vermilion/internal/server/servertest"
 	"vermilion/internal/testutil/campaign"
 )
@@ -25,8 +24,7 @@ type client struct {
 
 func start(t *testing.T, loops int) *client {
 	configure := func(cfg *config.Config) { cfg.CacheDatabases = config.DatabaseList{1} }
-	// The heap that earlier tests have left would count as startup memory, and could fill a small limit by itself.
-	s := servertest.StartConfigured(t, loops, configure, func(srv *server.Server) { srv.Counters.StartMemory = 1 })
+	s := servertest.StartConfigured(t, loops, configure)
 	return &client{Client: s.Dial(), t: t, server: s}
 }
 

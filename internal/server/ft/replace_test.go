@@ -191,7 +191,7 @@ func TestReplaceWithoutMemory(t *testing.T) {
 		t.Skip("race builds keep data on the Go heap, where garbage from earlier tests counts as used memory")
 	}
 	const keys = 4000
-	c := startSmall(t)
+	c := servertest.Start(t, 1).Dial()
 	text := strings.Repeat("x", 500)
 	for i := range keys {
 		c.Send("HSET", fmt.Sprint("d:", i), "t", text, "n", "1")

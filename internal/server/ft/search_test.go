@@ -3,7 +3,6 @@ package ft_test
 import (
 	"fmt"
 	"math/rand/v2"
-	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -317,14 +316,6 @@ func TestMemoryOfDroppedIndex(t *testing.T) {
 	}
 }
 
-// startSmall starts a server whose used_memory excludes the garbage of earlier tests. Otherwise an index could exceed
-// maxmemory by a twentieth of that garbage.
-func startSmall(t *testing.T) *servertest.Client {
-	runtime.GC()
-	runtime.GC() // a second collection empties sync.Pools
-	return servertest.Start(t, 1).Dial()
-}
-
 // A fraction in a vector of integers is an indexing failure; it must not be truncated.
 func TestIntegerVectorInJSON(t *testing.T) {
 	c := servertest.Start(t, 1).Dial()
@@ -347,7 +338,7 @@ func TestIndexWithoutMemory(t *testing.T) {
 		t.Skip("race builds keep data on the Go heap, where garbage from earlier tests counts as used memory")
 	}
 	const keys = 4000
-	c := startSmall(t)
+	c := servertest.Start(t, 1).Dial()
 	text := strings.Repeat("x", 500)
 	for i := range keys {
 		c.Send("HSET", fmt.Sprint("d:", i), "t", text)

@@ -90,7 +90,7 @@ func TestBuildResumes(t *testing.T) {
 		"ft.dropindex i|ft.create i schema t text sortable", "ft.alter i schema add t text sortable",
 		"ft.create i replace schema t text sortable",
 	} {
-		c := startSmall(t)
+		c := servertest.Start(t, 1).Dial()
 		wantOK(c, "config set search-timeout 0|ft.create i schema n numeric")
 		for i := range keys {
 			c.Send("HSET", fmt.Sprint("d:", i), "t", strings.Repeat("x", 500))

@@ -54,8 +54,6 @@ func withElements(name string, size int, pairs bool) []string {
 
 // newFullCache returns a cache that holds the given number of values and has no room for more.
 func newFullCache(t *testing.T, write []string, values int, prepare ...func(*server.Server)) *cache {
-	// The heap of the test program would count as startup memory, and raise the limits that follow from maxmemory.
-	prepare = append(prepare, func(srv *server.Server) { srv.Counters.StartMemory = 1 })
 	ts := servertest.Start(t, 2, prepare...)
 	c := &cache{Client: ts.Dial(), server: ts, write: write}
 	c.add(values)
