@@ -93,7 +93,7 @@ func StartEmpty(t testing.TB, loops int, configure func(*config.Config), prepare
 		t.Fatal(err)
 	}
 	t.Cleanup(ts.Release)
-	// Many thresholds are fractions of maxmemory, so used_memory must not depend on the heap that other tests have left.
+	// Many thresholds are fractions of maxmemory, so used_memory must not include the heap of earlier tests.
 	ts.Counters.StartMemory = 1
 	for _, f := range prepare {
 		f(ts.Server)
