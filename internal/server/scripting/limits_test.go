@@ -6,7 +6,9 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/command"
 	"vermilion/internal/server"
+	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"
 )
 
@@ -21,20 +23,33 @@ func TestSlowKeyScopedScriptIsKilled(t *testing.T) {
 	}
 }
 
-// TestSlowScriptsAreAppliedInFull checks that the time limit of key-scoped runs spares slow commands and long loops.
-func TestSlowScriptsAreAppliedInFull(t *testing.T) {
-	const limit = 200 * time.Millisecond // the first script spends only microseconds outside its commands
-	c := servertest.Start(t, 1, quickBusy, func(s *server.Server) { scriptsOf(s).MaxKeyScopedTime = limit }).Dial()
-	c.Do("SETRANGE", "large", "16000000", "x")
-	for _, code := range []string{
-		strings.Repeat("redis.call('bitcount', KEYS[2]) ", 200),
-		"local s = ARGV[1] for i = 1, 1000 do s = cjson.encode(cjson.decode(s)) end ",
-	} {
-		c.Do("DEL", "k")
-		document := "[" + strings.Repeat("1,", 2000) + "1]"
-		if v := c.Do("EVAL", writeKey+code+"return "+writeKey, "2", "k", "large", document); v.Int != 2 {
-			t.Errorf("%.50s: got %s, want 2", code, v)
-		}
+// The time limit of key-scoped runs does not count the time of their commands.
+func TestScriptWithSlowCommandsIsAppliedInFull(t *testing.T) {
+	// A pause between two polls counts for at most a second, whether it is a command or a stall of the process. So the
+	// three that follow the first poll would exceed the limit, while a stall cannot.
+	const pause, limit = time.Second, 2 * time.Second
+	c := servertest.Start(t, 1, quickBusy, func(s *server.Server) {
+		scriptsOf(s).MaxKeyScopedTime = limit
+		s.Wrap("publish", func(publish engine.Handler) engine.Handler {
+			return func(s *engine.Session, c *command.Ctx) {
+				time.Sleep(pause)
+				publish(s, c)
+			}
+		})
+	}).Dial()
+	code := writeKey + strings.Repeat("redis.call('publish', 'c', 'm') ", 4) + "return " + writeKey
+	if v := c.Do("EVAL", code, "1", "k"); v.Int != 2 {
+		t.Errorf("got %s, want 2", v)
+	}
+}
+
+// The time limit of key-scoped runs does not apply to a long loop.
+func TestLongLoopIsAppliedInFull(t *testing.T) {
+	c := servertest.Start(t, 1, quickStop).Dial()
+	const loop = "local s = ARGV[1] for i = 1, 1000 do s = cjson.encode(cjson.decode(s)) end "
+	document := "[" + strings.Repeat("1,", 2000) + "1]"
+	if v := c.Do("EVAL", writeKey+loop+"return "+writeKey, "1", "k", document); v.Int != 2 {
+		t.Errorf("got %s, want 2", v)
 	}
 }
 
