@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // Module is the path of the project's main module, with which all of its import paths begin.
@@ -74,6 +75,7 @@ func Named(t testing.TB, name string) Binary {
 // Ours returns the Vermilion server, and builds it on first use.
 func Ours(t testing.TB) Binary {
 	t.Helper()
+	testclock.Real(t)
 	bin, err := BuildOurs()
 	if err != nil {
 		t.Fatal(err)
@@ -134,6 +136,7 @@ var tools struct {
 // Tool returns the path of a program in cmd, such as redis-backup, and builds it on first use.
 func Tool(t testing.TB, program string) string {
 	t.Helper()
+	testclock.Real(t)
 	if dir := os.Getenv("VERMILION_TOOLS"); dir != "" {
 		return filepath.Join(dir, program)
 	}
