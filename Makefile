@@ -1,6 +1,6 @@
 # A menu of the usual commands. Nothing needs make: each target is one line that can be typed as well.
 
-.PHONY: help build run quick lint test full bench packages clean
+.PHONY: help build run quick repeat lint test standard full bench packages clean
 
 help: ## show this menu
 	@awk -F':.*## ' '/^[a-z]+:.*## / { printf "make %-9s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -14,10 +14,16 @@ run: ## run the server
 quick: ## after each change: the quick run, which needs only Go
 	./test/quick
 
-lint: ## the linters, which the standard run includes
+repeat: ## before each commit: the changed tests, beside busy loops
+	./test/repeat
+
+lint: ## the linters, which the gate includes
 	./test/lint
 
-test: ## before each push: the standard run, which installs what it needs
+test: ## before each push: the gate
+	.ci/run
+
+standard: ## daily, and when a feature is finished: the standard run, which installs what it needs
 	./test/all
 
 full: ## before a release: the full run; PARTS="fuzz soak" selects parts

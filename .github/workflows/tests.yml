@@ -13,15 +13,13 @@ permissions:
 # The tests compare with the programs of Debian 12, so all jobs run in a container of it. --privileged lets them mount
 # file systems and start containers; --init reaps the servers that they daemonize.
 jobs:
-  standard:
-    if: github.event_name != 'schedule'
+  # The gate for each change, and the standard run once a day.
+  tests:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 60 || 150 }}
     container:
       image: golang:1.27-bookworm
       options: --privileged --init --shm-size=1g
-    env:
-      VERMILION_REQUIRE_REFERENCES: "1" # fail rather than skip the comparisons with a server that is missing
     steps:
       - uses: actions/checkout@v4
         with:
@@ -30,7 +28,7 @@ jobs:
       - uses: actions/setup-node@v4
         with:
           node-version: 26
-      - name: Install micromamba, with which the tests fetch Redis 8.8.0
+      - name: Install micromamba, with which the tests fetch Redis 8.8.0 and Helm
         uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-version: 2.9.0-0
@@ -56,7 +54,10 @@ jobs:
             ~/.cache/golangci-lint
           key: ${{ steps.go.outputs.version }}-${{ steps.go.outputs.day }}
           restore-keys: ${{ steps.go.outputs.version }}-
-      - run: .ci/run
+      - if: github.event_name == 'push' || github.event_name == 'pull_request'
+        run: .ci/run
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: ./test/all
 
   # This job also runs every night, because vulnerabilities are found in code that has not changed.
   vulnerabilities:

@@ -52,15 +52,12 @@ type container struct {
 	}
 }
 
-// helm returns the path of Helm. It is optional, because Debian does not have it. The full run installs it first.
+// helm returns the path of the Helm that test/install-helm has installed.
 func helm(t *testing.T) string {
 	t.Helper()
-	path, err := oracletest.Find("kubernetes/bin", "helm")
+	path, err := oracletest.Find("helm/bin", "helm")
 	if err != nil {
-		path, err = exec.LookPath("helm")
-	}
-	if err != nil {
-		t.Skip("helm is not installed (test/install-kubernetes installs it)")
+		oracletest.Missing(t, "Helm, which test/install-helm installs")
 	}
 	return path
 }

@@ -53,9 +53,6 @@ var (
 // install starts the servers and Sentinels, and runs the job that follows an installation.
 func install(t *testing.T, values string) *installation {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("it runs whole deployments")
-	}
 	in := &installation{
 		t: t, root: t.TempDir(), ports: map[string]string{}, ips: map[string]string{}, pods: map[string]*process{},
 	}

@@ -48,9 +48,9 @@ type Binary struct {
 
 // Options configure how a server is started.
 type Options struct {
-	// Args are redis-server options. They follow, and can override, the harness's defaults, which disable save points
-	// and enable DEBUG and protected parameters. With --io-threads, Vermilion also gets io-threads-always-active,
-	// because the load of a test is too light to activate a second event loop.
+	// Args are redis-server options. They follow, and can override, the harness's defaults, which enable DEBUG and
+	// protected parameters. With --io-threads, Vermilion also gets io-threads-always-active, because the load of a test
+	// is too light to activate a second event loop.
 	Args []string
 	// ConfigFile, if not empty, is the content of a configuration file to pass before the options.
 	ConfigFile string
@@ -122,8 +122,7 @@ func Spawn(bin Binary, dir string, opts Options) (*Server, error) {
 		}
 		args = append(args, path)
 	}
-	args = append(args, "--save", "", "--dir", dir,
-		"--enable-debug-command", "yes", "--enable-protected-configs", "yes")
+	args = append(args, "--dir", dir, "--enable-debug-command", "yes", "--enable-protected-configs", "yes")
 	if bin.Compresses {
 		args = append(args, "--value-compression", "yes", "--value-compression-eager", "yes")
 	}

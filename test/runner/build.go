@@ -55,7 +55,7 @@ type server struct {
 
 // server returns the description of a redis-server build with the given flags. Call its build method to compile it.
 func (p *project) server(name string, flags []string) *server {
-	return &server{path: filepath.Join(p.scratch, name, "redis-server"), flags: flags, withTools: flags == nil}
+	return &server{path: filepath.Join(p.bin, name, "redis-server"), flags: flags, withTools: flags == nil}
 }
 
 func (s *server) build(j *job) error {
@@ -74,4 +74,4 @@ func (s *server) build(j *job) error {
 func (s *server) buildSetting() string { return "VERMILION_BUILD=" + strings.Join(s.flags, " ") }
 
 // install installs the tools and reference servers that the tests need.
-func install(j *job) error { return j.exec(words("test/install-tools"), words("test/install-servers")) }
+var install = commands("test/install-tools", "test/install-servers", "test/install-helm")

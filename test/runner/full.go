@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"vermilion/internal/testutil/campaign"
-	"vermilion/internal/testutil/oracletest"
 	"vermilion/internal/testutil/s3test"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
@@ -67,7 +66,7 @@ func runFull(ctx context.Context, names []string) error {
 		replayCommand := fmt.Sprintf("%s test/full %s", strings.Join(c.settings(), " "), part.name)
 		fmt.Printf("##### %s\n", replayCommand)
 		plan := func(p *project) []phase { return part.plan(p, c) }
-		failures = append(failures, runPlan(ctx, replayCommand, plan))
+		failures = append(failures, runPlan(ctx, replayCommand, plan, nil))
 		if ctx.Err() != nil {
 			break
 		}
@@ -122,20 +121,21 @@ const (
 )
 
 func fullUnits(p *project, c campaigns) []phase {
-	units := p.unitPackages().prioritize("internal/protocol/raftgroup", "internal/protocol/gossip")
-	plain := c.units(plainBuild, units.except(invariantPackages...))
-	invariants := c.units(invariantsBuild, units.within(invariantPackages...))
-	untagged := c.scaled(sample).units(plainBuild, units.within(invariantPackages...))
-	return slices.Concat(
-		[]phase{{name: "install", run: install}},
-		plain.phases(phase{name: "unit tests"}, testRun.run),
-		invariants.phases(phase{name: "unit tests, invariants"}, testRun.run),
-		untagged.phases(phase{name: "unit tests, untagged", after: []string{"unit tests, invariants"}}, testRun.run),
-	)
+	units := p.unitPackages().slowestFirst()
+	withInvariants := units.within(invariantPackages...)
+	setup := []phase{{name: "install", run: install}, {name: "build", run: commands("go build ./...")}}
+	return inTwoPasses(setup, []*testSet{
+		{name: "unit tests", testRun: c.tests(plainBuild, units.except(invariantPackages...))},
+		{name: "invariants", testRun: c.tests(invariantsBuild, withInvariants)},
+		{name: "without invariants", testRun: c.scaled(sample).tests(plainBuild, withInvariants)},
+	})
 }
 
 func fullSuites(p *project, c campaigns) []phase {
-	return suitePhases(p.blackBoxSuites().except(soakSuite, backupSuite), p.server("release", releaseBuild), c)
+	s := p.server("release", releaseBuild)
+	suites := c.suites(s, p.blackBoxSuites().except(soakSuite, backupSuite).slowestFirst())
+	setup := []phase{{name: "install", run: install}, {name: "build", run: s.build}}
+	return inTwoPasses(setup, []*testSet{{name: "suites", testRun: suites}})
 }
 
 var (
@@ -161,24 +161,20 @@ var (
 	}
 )
 
-// race runs one phase at a time, because instrumented servers that have to share their cores miss their timeouts.
 func race(p *project, c campaigns) []phase {
 	c = c.scaled(smallSample)
-	units := p.unitPackages().within(slices.Concat(slowUnderRace, concurrentPackages, alsoConcurrent)...)
-	structures := "-run=" + concurrentTests + "|TestBigSnapshotIsPointInTime"
 	checked := p.server("checked", checkedBuild)
 	checked.suiteFlags = checkedBuild
-	// A suite with durable clusters runs up to 18 servers. Two on two cores starve each other's leaders.
-	parallel := fmt.Sprint("-p=", max(1, runtime.NumCPU()/2))
-	return []phase{
-		{name: "install", run: install},
-		{name: "build", run: checked.build},
-		{name: "unit tests", needs: setupPhases, run: c.tests(checkedBuild, units)},
-		{name: "data structures", needs: setupPhases, after: []string{"unit tests"},
-			run: c.tests(checkedBuild, packageSet(sharedStructures).except(concurrentPackages...), structures)},
-		{name: "suites", needs: setupPhases, after: []string{"data structures"},
-			run: c.suites(checked, p.blackBoxSuites().except(suitesWithoutRace...), parallel)},
-	}
+	units := p.unitPackages().within(slices.Concat(slowUnderRace, concurrentPackages, alsoConcurrent)...)
+	structures := c.tests(checkedBuild, packageSet(sharedStructures).except(concurrentPackages...))
+	structures.only = concurrentTests + "|TestBigSnapshotIsPointInTime"
+	suites := c.suites(checked, p.blackBoxSuites().except(suitesWithoutRace...))
+	phases := inTwoPasses([]phase{{name: "install", run: install}, {name: "build", run: checked.build}}, []*testSet{
+		{name: "unit tests", testRun: c.tests(checkedBuild, units)},
+		{name: "data structures", testRun: structures},
+	})
+	// A second pass would run more tests at once, and instrumented servers that share their cores miss their timeouts.
+	return thenAlone(phases, phase{name: "suites", needs: setupPhases, run: suites.run})
 }
 
 func failovers(_ *project, c campaigns) []phase {
@@ -196,8 +192,8 @@ func sites(_ *project, c campaigns) []phase {
 // durableRounds runs a simulated test of the durable mode whose flag sets the number of its rounds.
 func durableRounds(c campaigns, test, flag string, fullSize float64) []phase {
 	r := testRun{
-		env: c.settings(), packages: []string{"./" + durableSuite},
-		flags: []string{"-run=^" + test + "$", fmt.Sprintf("-timeout=%.0fm", 30*max(1, c.scale))},
+		env: c.settings(), packages: packageSet{durableSuite}, only: "^" + test + "$",
+		flags: []string{fmt.Sprintf("-timeout=%.0fm", 30*max(1, c.scale))},
 		args:  []string{"-" + flag + "=" + strconv.Itoa(max(1, int(fullSize*c.scale)))},
 	}
 	return []phase{{name: flag, run: r.run}}
@@ -208,10 +204,7 @@ var commandSuites = []string{"test/differential", "test/crossfeature"}
 
 // commandsIn returns the body of a phase that runs commandSuites in the modes that these variables turn on.
 func commandsIn(p *project, s *server, c campaigns, variables ...string) func(*job) error {
-	r := testRun{
-		server: s, env: c.env(), flags: []string{"-p=2"},
-		packages: p.blackBoxSuites().within(commandSuites...).patterns(),
-	}
+	r := c.suites(s, p.blackBoxSuites().within(commandSuites...))
 	for _, name := range variables {
 		r.env = append(r.env, name+"=1")
 	}
@@ -249,13 +242,15 @@ func commandsCompressed(p *project, c campaigns) []phase {
 // keys needs the machine for itself.
 func backups(p *project, c campaigns) []phase {
 	const large = "^TestGroupGrows$"
-	s, suite := p.server("plain", plainBuild), packageSet{backupSuite}
-	growth := c.suites(s, suite, "-run="+large)
+	s := p.server("plain", plainBuild)
+	others, growth := c.suites(s, packageSet{backupSuite}), c.suites(s, packageSet{backupSuite})
+	others.flags = []string{"-parallel=8", "-skip=S3|" + large}
+	growth.only = large
 	return []phase{
 		{name: "install", run: install},
 		{name: "build", run: s.build},
-		{name: "backups", needs: setupPhases, run: c.suites(s, suite, "-parallel=8", "-skip=S3|"+large)},
-		{name: "growth", needs: setupPhases, after: []string{"backups"}, run: growth},
+		{name: "backups", needs: setupPhases, run: others.run},
+		{name: "growth", needs: setupPhases, after: []string{"backups"}, run: growth.run},
 	}
 }
 
@@ -263,7 +258,7 @@ func soak(p *project, c campaigns) []phase {
 	const fullSeconds = 180
 	s := p.server("plain", plainBuild)
 	lasts := "-lasts=" + strconv.Itoa(max(20, int(fullSeconds*c.scale))) + "s"
-	r := testRun{server: s, env: c.settings(), packages: []string{"./" + soakSuite}, args: []string{lasts}}
+	r := testRun{server: s, env: c.settings(), packages: packageSet{soakSuite}, args: []string{lasts}}
 	return []phase{
 		{name: "build", run: s.build},
 		{name: "soak", needs: built, run: r.run},
@@ -275,7 +270,7 @@ func realLife(p *project, c campaigns) []phase {
 	minutes := max(5, int(fullMinutes*c.scale))
 	s := p.server("plain", plainBuild)
 	r := testRun{
-		server: s, env: c.settings(), packages: []string{"./" + realLifeSuite}, verbose: true,
+		server: s, env: c.settings(), packages: packageSet{realLifeSuite}, verbose: true,
 		// The timeout is not among the flags, because a replay needs it too.
 		args: []string{fmt.Sprintf("-timeout=%dm", minutes+20), fmt.Sprintf("-lasts=%dm", minutes)},
 	}
@@ -290,7 +285,7 @@ func cgroups(p *project, c campaigns) []phase {
 	minutes := max(1, int(fullMinutes*c.scale))
 	s := p.server("plain", plainBuild)
 	r := testRun{
-		server: s, env: c.settings(), packages: []string{"./" + cgroupSuite}, verbose: true,
+		server: s, env: c.settings(), packages: packageSet{cgroupSuite}, verbose: true,
 		args: []string{fmt.Sprintf("-timeout=%dm", minutes+20), fmt.Sprintf("-lasts=%dm", minutes)},
 	}
 	return []phase{
@@ -299,12 +294,9 @@ func cgroups(p *project, c campaigns) []phase {
 	}
 }
 
-// runbooks fails without Redis 8.8, because it would otherwise skip every case.
 func runbooks(p *project, _ campaigns) []phase {
 	s := p.server("plain", plainBuild)
-	r := testRun{
-		server: s, env: []string{oracletest.RequireReferencesVariable + "=1"}, packages: []string{"./" + runbooksSuite},
-	}
+	r := testRun{server: s, packages: packageSet{runbooksSuite}}
 	return []phase{
 		{name: "install", run: install},
 		{name: "build", run: s.build},
@@ -315,8 +307,8 @@ func runbooks(p *project, _ campaigns) []phase {
 func s3(p *project, c campaigns) []phase {
 	s := p.server("plain", plainBuild)
 	r := testRun{
-		server: s, env: append(c.settings(), s3test.RequireVariable+"=1"), flags: []string{"-run=S3"},
-		packages: []string{"./internal/tools/backup/...", "./" + backupSuite},
+		server: s, env: append(c.settings(), s3test.RequireVariable+"=1"), only: "S3",
+		packages: packageSet{"internal/tools/backup/...", backupSuite},
 	}
 	return []phase{
 		{name: "install", run: commands("test/install-s3")},
@@ -327,7 +319,7 @@ func s3(p *project, c campaigns) []phase {
 
 func monitoring(p *project, _ campaigns) []phase {
 	s := p.server("plain", plainBuild)
-	r := testRun{server: s, packages: []string{"./test/monitoring"}, args: []string{"-live"}}
+	r := testRun{server: s, packages: packageSet{"test/monitoring"}, args: []string{"-live"}}
 	return []phase{
 		{name: "install", run: install},
 		{name: "build", run: s.build},
@@ -371,8 +363,8 @@ func vetOtherBuilds(j *job) error {
 
 // packages tests the release builds and the installation of the OS packages.
 func packages(*project, campaigns) []phase {
-	installation := testRun{packages: []string{"./" + packagingSuite}}
-	dist := testRun{packages: []string{"./dist/..."}}
+	installation := testRun{packages: packageSet{packagingSuite}}
+	dist := testRun{packages: packageSet{releaseBuilder}}
 	return []phase{
 		{name: "install", run: commands("test/install-tools packaging", "test/install-debian")},
 		{name: "dist", run: dist.run},
@@ -381,7 +373,7 @@ func packages(*project, campaigns) []phase {
 }
 
 func containers(*project, campaigns) []phase {
-	r := testRun{build: []string{"-exec=./with-docker"}, packages: []string{"./" + containersSuite}}
+	r := testRun{build: []string{"-exec=./with-docker"}, packages: packageSet{containersSuite}}
 	return []phase{
 		{name: "install", run: commands("test/install-docker")},
 		{name: "containers", needs: installed, run: r.run},
@@ -390,11 +382,9 @@ func containers(*project, campaigns) []phase {
 
 // kubernetes runs several scenarios at once, because they mostly wait for pods.
 func kubernetes(*project, campaigns) []phase {
-	r := testRun{build: []string{"-exec=./with-cluster", "-parallel=6"}, packages: []string{"./" + kubernetesSuite}}
-	rendering := testRun{packages: []string{"./dist/helm"}}
+	r := testRun{build: []string{"-exec=./with-cluster", "-parallel=6"}, packages: packageSet{kubernetesSuite}}
 	return []phase{
 		{name: "install", run: commands("test/install-kubernetes")},
-		{name: "rendering", needs: installed, run: rendering.run},
 		{name: "chart", needs: installed, run: r.run},
 	}
 }

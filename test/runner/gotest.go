@@ -1,129 +1,135 @@
 package main
 
 import (
-	"bytes"
-	"encoding/json"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
-	"path"
 	"path/filepath"
-	"regexp"
 	"slices"
+	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/oracletest"
-	"vermilion/test/oracle"
 )
 
-// A testRun is an invocation of "go test" for each module among its packages. For each failure it records a replay: a
-// shell command that reproduces the failure.
+// A testRun calls "go test" once for each of its packages, and so learns the CPU time of each. For each failure it
+// records a replay: a shell command that reproduces the failure.
 type testRun struct {
-	build    []string // flags that affect compilation, such as -race; also used in replays
-	flags    []string // flags that select and schedule tests
-	env      []string // NAME=value pairs; also used in replays
-	server   *server  // the server that black-box tests start; nil for unit tests
-	packages []string // patterns relative to the root of the project, as in "./test/smoke"
-	args     []string // flags passed to the test binaries
-	cached   bool     // whether the go command may reuse the results of an earlier run
-	verbose  bool     // whether to print the output of passed tests too
+	packages packageSet        // an entry may end in "/..."
+	only     string            // the pattern of the tests to run; empty for all
+	onlyIn   map[string]string // by package, a pattern that replaces only
+	build    []string          // flags that affect compilation, such as -race; also used in replays
+	flags    []string          // other flags of "go test"
+	args     []string          // flags passed to the test binaries
+	env      []string          // NAME=value pairs; also used in replays
+	server   *server           // the server that black-box tests start; may be nil for unit tests
+	count    int               // how often each test runs, if more than once
+	verbose  bool              // whether to print the output of passed tests too
+
+	// slots is a semaphore with a place for each package that may run at a time. If it is nil, one does.
+	slots chan struct{}
+	// stamp, if not empty, lets the go command reuse the results of an earlier run. It is project.stamp.
+	stamp string
 }
 
-// A testResult is the outcome of a top-level test, or of a skipped subtest.
+// A testResult is the outcome of a test or a subtest.
 type testResult struct {
 	pkg, name string // pkg is relative to the root of the project
 	elapsed   time.Duration
+	failed    bool
 	skipped   string // the reason, if the test was skipped
 }
 
-// wasNotCompared reports whether the test was skipped for lack of an optional reference server.
-func (t testResult) wasNotCompared() bool {
-	return strings.HasPrefix(t.skipped, oracletest.NotComparedPrefix)
-}
+func (t testResult) isSubtest() bool { return strings.Contains(t.name, "/") }
 
 // run runs the tests in job j. It prints one line per package, and the full output of each failed test.
-func (r testRun) run(j *job) error { return r.forEachModule(j, testRun.runInModule) }
-
-// forEachModule calls f for each module that has packages in r, with a copy of r that has only those packages.
-func (r testRun) forEachModule(j *job, f func(testRun, *job) error) error {
-	if len(r.packages) == 0 {
-		return errors.New("no package was selected")
+func (r testRun) run(j *job) error {
+	slots := r.slots
+	if slots == nil {
+		slots = make(chan struct{}, 1)
 	}
-	byModule := map[string][]string{}
-	for _, pkg := range r.packages {
-		dir := moduleOf(pkg)
-		byModule[dir] = append(byModule[dir], pkg)
+	var running sync.WaitGroup
+	logs, failures := make([]*eventLog, len(r.packages)), make([]error, len(r.packages))
+	for i, pkg := range r.packages {
+		logs[i] = newEventLog(j.console, r)
+		slots <- struct{}{}
+		running.Go(func() {
+			defer func() { <-slots }()
+			failures[i] = r.runPackage(j, pkg, logs[i])
+		})
 	}
-	var failures []error
-	for _, dir := range slices.Sorted(maps.Keys(byModule)) {
-		r.packages = byModule[dir]
-		failures = append(failures, f(r, j))
+	running.Wait()
+	if err := j.ctx.Err(); err != nil {
+		return err
 	}
-	return errors.Join(failures...)
+	failed := map[string]bool{}
+	for _, events := range logs {
+		j.tests = append(j.tests, events.tests...)
+		j.replays = append(j.replays, events.replays...)
+		maps.Copy(failed, events.failed)
+	}
+	if len(failed) > 0 {
+		names := strings.Join(slices.Sorted(maps.Keys(failed)), ", ")
+		failures = append(failures, fmt.Errorf("tests failed in %s", names))
+	}
+	if err := errors.Join(failures...); err != nil {
+		return err
+	}
+	if len(j.tests) == 0 {
+		return errors.New("no test was run")
+	}
+	return nil
 }
 
-func (r testRun) runInModule(j *job) error {
+// runPackage tests a package. It returns only those failures that the events do not record.
+func (r testRun) runPackage(j *job, pkg string, events *eventLog) error {
 	// A suite may kill a server without reading its log, so the servers write their race reports to files instead.
 	raceReports, err := os.MkdirTemp("", "vermilion-races")
 	if err != nil {
 		return err
 	}
 	defer os.RemoveAll(raceReports)
-	events := &eventLog{
-		job: j, run: r, output: map[testID][]string{}, ended: map[testID]bool{}, failed: map[string]bool{},
-	}
-	cmd := j.process(r.command(raceReports, r.packageTimeout()))
+	cmd := j.process(r.command(pkg, raceReports))
 	cmd.Stdout = events
 	cmd.Stderr = events
 	err = j.wait(cmd)
 	if j.ctx.Err() == nil {
 		events.failOpenPackages()
 	}
+	cpu := cpuTime(cmd)
+	j.charge(pkg, cpu)
+	if len(events.summaries) > 0 {
+		j.console.printf("%s\tCPU %.1fs\n", strings.Join(events.summaries, "\n"), cpu.Seconds())
+	}
 	if races := printFiles(j.console, raceReports); races > 0 {
-		j.replays = append(j.replays, r.replayRace().String())
-		return fmt.Errorf("%d processes reported data races", races)
+		events.replays = append(events.replays, r.replayRace(pkg).String())
+		return fmt.Errorf("%d processes reported data races in %s", races, pkg)
 	}
-	if len(events.failed) > 0 {
-		return fmt.Errorf("tests failed in %s", strings.Join(slices.Sorted(maps.Keys(events.failed)), ", "))
-	}
-	if err != nil {
-		return fmt.Errorf("go test: %w", err)
-	}
-	if events.passed == 0 && events.notCompared == 0 {
-		return errors.New("no test was run")
+	if err != nil && len(events.failed) == 0 {
+		return fmt.Errorf("go test of %s: %w", pkg, err)
 	}
 	return nil
 }
 
-// runCached is like run, but reuses earlier results where that is safe. The go command tracks a test's code and the
-// project's files that it reads, but not the programs that it starts. So a package is always tested again if its tests
-// depend on os/exec. r.packages must name directories, without wildcards.
-func (r testRun) runCached(j *job) error { return r.forEachModule(j, testRun.runCachedInModule) }
-
-func (r testRun) runCachedInModule(j *job) error {
-	const format = `{{if .ForTest}}{{range .Deps}}{{if eq . "os/exec"}}{{$.ForTest}}{{end}}{{end}}{{end}}`
-	// With -e, a broken package is left for "go test" to report.
-	list := goCommand("list", slices.Concat([]string{"-e", "-test", "-f", format}, r.build), r.packages...)
-	text, err := j.output(command{env: r.env, args: list})
-	if err != nil {
-		return fmt.Errorf("list the tests that start programs: %w\n%s", err, text)
+// compile compiles the tests without linking them. Afterwards, two packages that run at once do not both compile what
+// they share, and their CPU times do not depend on what Go's cache had.
+func (r testRun) compile(j *job) error {
+	byModule := map[string][]string{}
+	for _, pattern := range r.packages.patterns() {
+		byModule[moduleOf(pattern)] = append(byModule[moduleOf(pattern)], pattern)
 	}
-	starters := strings.Fields(text)
-	groups := map[bool][]string{}
-	for _, pkg := range r.packages {
-		cached := !slices.Contains(starters, path.Join(oracle.Module, pkg))
-		groups[cached] = append(groups[cached], pkg)
+	// With -e, a broken package is left for "go test" to report. The template prints nothing.
+	flags := slices.Concat([]string{"-e", "-export", "-test", `-f={{""}}`}, r.build)
+	var lists []command
+	for _, dir := range slices.Sorted(maps.Keys(byModule)) {
+		lists = append(lists, command{env: r.env, args: goCommand("list", flags, byModule[dir]...)})
 	}
-	for _, cached := range []bool{false, true} {
-		r.cached, r.packages = cached, groups[cached]
-		if len(r.packages) > 0 {
-			err = errors.Join(err, r.run(j))
-		}
-	}
-	return err
+	return j.exec(lists...)
 }
 
 // packageTimeout returns the time after which the tests of a package are considered hung. It grows with the size of the
@@ -143,14 +149,20 @@ func (r testRun) packageTimeout() time.Duration {
 	return timeout
 }
 
-// command returns the "go test" command line for the run. Servers write their race reports to the directory
+// command returns the "go test" command line for a package. Servers write their race reports to the directory
 // raceReports.
-func (r testRun) command(raceReports string, timeout time.Duration) command {
-	flags := []string{"-json", "-timeout=" + timeout.String()}
-	if !r.cached {
-		flags = append(flags, "-count=1")
+func (r testRun) command(pkg, raceReports string) command {
+	count := max(1, r.count)
+	flags := []string{"-json", "-timeout=" + (time.Duration(count) * r.packageTimeout()).String()}
+	switch {
+	case r.stamp == "":
+		flags = append(flags, "-count="+strconv.Itoa(count))
+	case moduleOf("./"+pkg) != ".":
+		// The go command notices neither a change of the programs that a test starts, nor of a file outside the test's
+		// module. This pattern matches no test, but it is part of the key under which the result is cached.
+		flags = append(flags, "-skip="+r.stamp)
 	}
-	args := r.goTest(slices.Concat(flags, r.flags), r.packages...)
+	args := r.goTest(slices.Concat(flags, r.selection(pkg)), pkg)
 	env := slices.Clone(r.env)
 	if r.server != nil {
 		env = append(env, "VERMILION_SERVER="+r.server.path, r.server.buildSetting(),
@@ -175,9 +187,17 @@ func printFiles(console *console, folder string) int {
 	return len(files)
 }
 
-// goTest returns the command line that tests packages of one module. The run and its replays share it.
-func (r testRun) goTest(flags []string, packages ...string) []string {
-	return append(goCommand("test", slices.Concat(r.build, flags), packages...), r.args...)
+// goTest returns the command line that tests a package. The run and its replays share it.
+func (r testRun) goTest(flags []string, pkg string) []string {
+	return append(goCommand("test", slices.Concat(r.build, flags), "./"+pkg), r.args...)
+}
+
+// selection returns the flags that select and schedule the tests of a package.
+func (r testRun) selection(pkg string) []string {
+	if only := cmp.Or(r.onlyIn[pkg], r.only); only != "" {
+		return append(slices.Clone(r.flags), "-run="+only)
+	}
+	return r.flags
 }
 
 // replayEnv returns the environment shared by all replays of the run. As in the run itself, a test fails instead of
@@ -190,12 +210,12 @@ func (r testRun) replayEnv() []string {
 	return env
 }
 
-// replayRace returns the command that reproduces a data race in a server. It repeats the whole run, because a race
+// replayRace returns the command that reproduces a data race in a server. It repeats the package, because a race
 // report does not name the test. It also makes the server exit on the first race, so that the responsible test fails.
-func (r testRun) replayRace() command {
+func (r testRun) replayRace(pkg string) command {
 	return command{
 		env:  append(r.replayEnv(), "GORACE=halt_on_error=1"),
-		args: r.goTest(append([]string{"-count=1"}, r.flags...), r.packages...),
+		args: r.goTest(append([]string{"-count=1"}, r.selection(pkg)...), pkg),
 	}
 }
 
@@ -205,220 +225,5 @@ func (r testRun) replay(pkg, testName string) command {
 	if testName != "" {
 		flags = append(flags, "-run", "^"+testName+"$")
 	}
-	return command{env: r.replayEnv(), args: r.goTest(flags, "./"+pkg)}
-}
-
-// An event is a line of "go test -json"; see "go doc test2json".
-type event struct {
-	Action  string
-	Package string
-	Test    string
-	Output  string
-	Elapsed float64 // seconds
-}
-
-// testID identifies a test or subtest. If the test field is empty, it identifies a package.
-type testID struct{ pkg, test string }
-
-// An eventLog is an io.Writer that consumes the output of "go test -json".
-type eventLog struct {
-	job     *job
-	run     testRun
-	partial []byte              // an incomplete last line
-	output  map[testID][]string // buffered output of the tests that are still running
-	ended   map[testID]bool     // for each top-level test that has started, whether it has ended
-	open    []string            // packages that have started but not ended
-	failed  map[string]bool     // set of failed packages
-	passed  int                 // number of passed tests
-
-	notCompared int // number of tests that were skipped for lack of an optional reference server
-}
-
-// Write implements io.Writer.
-func (l *eventLog) Write(p []byte) (int, error) {
-	l.partial = append(l.partial, p...)
-	for {
-		line, rest, complete := bytes.Cut(l.partial, []byte("\n"))
-		if !complete {
-			return len(p), nil
-		}
-		l.partial = rest
-		var e event
-		if json.Unmarshal(line, &e) != nil {
-			l.job.console.printf("%s\n", line) // not JSON: a message from the go command itself
-			continue
-		}
-		l.handle(e)
-	}
-}
-
-// progressLine matches the lines with which a verbose test binary announces that a test starts or continues.
-var progressLine = regexp.MustCompile(`^=== (RUN|PAUSE|CONT|NAME) `)
-
-func (l *eventLog) handle(e event) {
-	id := testID{strings.TrimPrefix(e.Package, oracle.Module+"/"), e.Test}
-	switch e.Action {
-	case "build-output":
-		l.job.console.printf("%s", e.Output)
-	case "start":
-		l.open = append(l.open, id.pkg)
-	case "run":
-		l.output[id] = nil
-		if !strings.Contains(id.test, "/") {
-			l.ended[id] = false
-		}
-	case "output":
-		if !progressLine.MatchString(e.Output) {
-			l.output[id] = append(l.output[id], e.Output)
-		}
-	case "pass", "skip", "fail":
-		if id.test == "" {
-			l.endPackage(id, e.Action)
-		} else {
-			l.endTest(id, e)
-		}
-		delete(l.output, id)
-	}
-}
-
-func (l *eventLog) endTest(id testID, e event) {
-	result := testResult{pkg: id.pkg, name: id.test, elapsed: time.Duration(e.Elapsed * float64(time.Second))}
-	isSubtest := strings.Contains(id.test, "/")
-	if !isSubtest {
-		l.ended[id] = true
-	}
-	switch e.Action {
-	case "pass":
-		l.passed++
-		if l.run.verbose {
-			l.job.console.printf("%s", strings.Join(l.output[id], ""))
-		}
-	case "skip":
-		result.skipped = skipReason(l.output[id])
-		if result.wasNotCompared() {
-			l.notCompared++
-		}
-	case "fail":
-		l.job.console.printf("--- output of %s in %s\n%s", id.test, id.pkg, strings.Join(l.output[id], ""))
-		if !isSubtest {
-			l.addFailure(id)
-		}
-	}
-	if !isSubtest || result.skipped != "" {
-		l.job.tests = append(l.job.tests, result)
-	}
-}
-
-func (l *eventLog) endPackage(id testID, action string) {
-	l.open = slices.DeleteFunc(l.open, func(pkg string) bool { return pkg == id.pkg })
-	lines := l.output[id]
-	if action != "fail" {
-		complete := l.checkComplete(id.pkg, strings.Join(lines, ""))
-		if complete && action == "pass" && len(lines) > 0 {
-			l.job.console.printf("%s", lines[len(lines)-1]) // the summary line: "ok", the package and its duration
-		}
-		return
-	}
-	// After a crash or a timeout, the report is in the output of a test that never ended.
-	for running, text := range l.output {
-		if running.pkg == id.pkg && running != id && len(text) > 0 {
-			l.job.console.printf("--- output of %s in %s\n%s", running.test, id.pkg, strings.Join(text, ""))
-			top, _, _ := strings.Cut(running.test, "/")
-			l.addFailure(testID{id.pkg, top})
-		}
-	}
-	l.job.console.printf("%s", strings.Join(lines, ""))
-	if !l.failed[id.pkg] {
-		l.addFailure(id)
-	}
-}
-
-// failOpenPackages marks the packages that never reported a result as failed. This happens when a test calls
-// os.Exit(0), because the go command then attributes the package's success to that test.
-func (l *eventLog) failOpenPackages() {
-	for _, pkg := range l.open {
-		l.job.console.printf("FAIL\t%s: the process exited during a test\n", pkg)
-		l.addFailure(testID{pkg: pkg})
-	}
-}
-
-// checkComplete reports whether a package that reported no failure really ran its tests to completion, and records a
-// failure if it did not. The check is needed because the go command looks only at the exit status of the test binary.
-func (l *eventLog) checkComplete(pkg, output string) bool {
-	started := false
-	for id, ended := range l.ended {
-		if id.pkg != pkg {
-			continue
-		}
-		started = true
-		if !ended {
-			text := strings.Join(l.output[id], "")
-			l.job.console.printf("FAIL\t%s: the process exited during %s\n%s", pkg, id.test, text)
-			l.addFailure(id)
-		}
-	}
-	if !started && !l.run.mayRunNothing(pkg, output) {
-		l.job.console.printf("FAIL\t%s: none of its tests was run\n%s", pkg, output)
-		l.addFailure(testID{pkg: pkg})
-	}
-	return !l.failed[pkg]
-}
-
-// nothingToRun matches the output for a package in which the go command or m.Run found no tests to run.
-var nothingToRun = regexp.MustCompile(`\[no test files\]|no tests to run`)
-
-// mayRunNothing reports whether it is acceptable that the package started no tests, given its output.
-func (r testRun) mayRunNothing(pkg, output string) bool {
-	if !nothingToRun.MatchString(output) {
-		return false // TestMain did not call m.Run
-	}
-	filtered := slices.ContainsFunc(r.flags, func(flag string) bool { return strings.HasPrefix(flag, "-run=") })
-	if filtered || !slices.Contains(r.packages, "./"+pkg) {
-		return true
-	}
-	// Either the package has only benchmarks and examples, which is fine, or build constraints hide its tests.
-	names, err := testNames(pkg)
-	return err == nil && len(names) == 0
-}
-
-var testFunction = regexp.MustCompile(`(?m)^func ((?:Test|Fuzz)\w*)\(\w+ \*testing\.[TF]\)`)
-
-// testNames returns the tests and fuzz targets in a package's directory, regardless of build constraints.
-func testNames(pkg string) ([]string, error) {
-	files, err := filepath.Glob(filepath.Join(pkg, "*_test.go"))
-	if err != nil {
-		return nil, err
-	}
-	var names []string
-	for _, file := range files {
-		source, err := os.ReadFile(file)
-		if err != nil {
-			return nil, err
-		}
-		for _, match := range testFunction.FindAllSubmatch(source, -1) {
-			names = append(names, string(match[1]))
-		}
-	}
-	return names, nil
-}
-
-func (l *eventLog) addFailure(id testID) {
-	l.failed[id.pkg] = true
-	replay := l.run.replay(id.pkg, id.test).String()
-	if !slices.Contains(l.job.replays, replay) {
-		l.job.replays = append(l.job.replays, replay)
-	}
-}
-
-// logLine matches a line printed by t.Log or t.Skip.
-var logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (.+)`)
-
-// skipReason returns the first line of the last message in the output of a skipped test.
-func skipReason(output []string) string {
-	for _, line := range slices.Backward(output) {
-		if match := logLine.FindStringSubmatch(line); match != nil {
-			return match[1]
-		}
-	}
-	return "no reason given"
+	return command{env: r.replayEnv(), args: r.goTest(flags, pkg)}
 }

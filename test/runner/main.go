@@ -1,40 +1,41 @@
-// Command runner runs the project's tests. The scripts test/quick, test/all and test/full start it from the root of the
-// project; CONTRIBUTING.md describes the three runs.
+// Command runner runs the project's tests. These scripts start it from the root of the project, and CONTRIBUTING.md
+// says when to use each:
 //
-//	runner quick             the quick run
-//	runner standard          the standard run
-//	runner full [PART...]    the full run, or some of its parts
+//	test/quick               runner quick                   the quick run
+//	.ci/run                  runner quick, runner gate      the gate
+//	test/all                 runner standard                the standard run
+//	test/full [PART...]      runner full [PART...]          the full run, or some of its parts
+//	test/repeat [REVISION]   runner repeat [REVISION]       the changed tests, many times, on a busy machine
 //
-// A run is a dependency graph of phases, defined in quick.go, standard.go and full.go. Each phase starts when its
-// predecessors have ended, so suites that mostly wait for timeouts overlap with CPU-bound phases. The run continues
-// after a failure, so that a single run reports all failures. The final report lists the skipped tests, the slowest
-// tests, the duration of each phase, the comparisons that could not be made, and a command that reproduces each
-// failure.
+// A run is a dependency graph of phases, defined in the file of its name. It continues after a failure, so that a
+// single run reports all failures. The final report lists the skipped tests, the slowest tests and packages, the
+// duration of each phase, and a command that reproduces each failure. The quick run and the gate also name the packages
+// that have exceeded their budget of CPU time. That fails no run, because machines differ.
 //
-// # The quick run
+// # Two passes
 //
-// Its lists in quick.go are fixed; add to them only for a feature that README names. It hides all programs but Go, and
-// a test that asks for one fails. In its packages, a test that needs a reference server must have Oracle or
-// AgainstRedis in its name, which leaves it to the standard run.
+// Servers on the real clock miss their timeouts on a busy machine. So the first pass, which keeps all cores busy, has
+// only the tests that need neither that clock nor another project's program. The other tests skip themselves, through
+// packages testclock and oracletest. The second pass runs them at the end, one package at a time.
 //
-// # The standard run
+// The quick run and the gate hide other projects' programs from both passes. The quick run has fixed lists; add to them
+// only for a feature that README names. The gate has all other packages. Its second pass has the unit tests, but only a
+// few tests of the black-box suites; see gate.go.
 //
-// The storage packages are built with the tag invariants. The concurrent packages, the load tests and a sample of the
-// simulated tests run a second time, with that tag and under the race detector. The unit tests do not wait for the
-// installation of programs; the few that ask for one run afterwards.
+// # Cached results
 //
-// Packages whose tests cannot start a program, because they do not depend on os/exec, take their results from Go's
-// test cache. The tests under the race detector, and all tests of the full run, always run. All runs share their
-// compilations with "go test" and "go build", given the same CGO_ENABLED; the standard and the full run set it to 0.
+// The go command reuses the result of a package whose code and input files are unchanged. In the modules test and dist,
+// which start the programs and read the documentation, it does so only if no file of the checkout has changed. The
+// tests under the race detector, the second pass of the standard run and all of the full run are never cached.
+// "go clean -testcache" discards the results.
 //
-// Sizes and seeds are fixed, whatever VERMILION_SEED and VERMILION_SCALE say, so every machine covers the same cases.
-// The exceptions are tests that need root or a feature of the operating system, which are reported as skipped, and
-// loads that run for a fixed time or until their test ends.
+// # Sizes and seeds
 //
-// # The full run
+// Only the full run obeys VERMILION_SEED and VERMILION_SCALE, and by default it picks a new seed. Its randomized tests
+// have their full size in one part only; the parts race, group and compressed repeat a sample of them.
 //
-// It picks a new seed, unless VERMILION_SEED is set. Randomized tests run at full size in one part only; the parts
-// race, group and compressed repeat a sample of them.
+// The other runs cover the same cases on every machine. The exceptions are tests that need root or a feature of the
+// operating system, which are reported as skipped, and loads that run for a fixed time or until their test ends.
 package main
 
 import (
@@ -43,6 +44,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"slices"
 	"syscall"
 	"time"
 
@@ -64,29 +66,33 @@ func run(ctx context.Context, args []string) error {
 		return err
 	}
 	switch {
-	case len(args) == 1 && args[0] == "quick":
-		return runQuick(ctx)
-	case len(args) == 1 && args[0] == "standard":
-		return runPlan(ctx, "the standard run", standardRun)
+	case slices.Equal(args, []string{"quick"}):
+		return runPlan(ctx, "the quick run", quickRun, gateBudgets)
+	case slices.Equal(args, []string{"gate"}):
+		return runPlan(ctx, "the gate", gateRun, gateBudgets)
+	case slices.Equal(args, []string{"standard"}):
+		return runPlan(ctx, "the standard run", standardRun, nil)
 	case len(args) >= 1 && args[0] == "full":
 		return runFull(ctx, args[1:])
+	case len(args) >= 1 && args[0] == "repeat":
+		return runRepeat(ctx, args[1:])
 	}
-	return errors.New("usage: test/quick\n       test/all\n       test/full [PART...]")
+	return errors.New("usage: test/quick\n       .ci/run\n       test/all\n       test/full [PART...]\n       " +
+		repeatUsage)
 }
 
-// runPlan runs the phases returned by makePhases and prints the report.
-func runPlan(ctx context.Context, name string, makePhases func(*project) []phase) error {
+// runPlan runs the phases returned by makePhases and prints the report. limits may be nil.
+func runPlan(ctx context.Context, name string, makePhases func(*project) []phase, limits *budgets) error {
 	start := time.Now()
 	p, err := openProject()
 	if err != nil {
 		return err
 	}
-	defer p.close()
 	jobs, err := runPhases(ctx, &console{out: os.Stdout}, p.withFinalCheck(makePhases(p)))
 	if err != nil {
 		return err
 	}
-	if !writeReport(os.Stdout, start, jobs) {
+	if !writeReport(os.Stdout, start, jobs, limits) {
 		return fmt.Errorf("FAILED: %s", name)
 	}
 	fmt.Printf("\nPASSED: %s\n", name)

@@ -21,10 +21,18 @@ type phase struct {
 	after []string
 	// needs lists the phases that must pass before this phase starts. If any of them fails, this phase is not run.
 	needs []string
-	// background lowers the priority of the phase's processes, so that they do not take CPU time from tests that depend
-	// on wall-clock timeouts.
-	background bool
-	run        func(*job) error
+	run   func(*job) error
+}
+
+// thenAlone appends phases that have the machine for themselves: each waits until all phases before it have ended.
+func thenAlone(phases []phase, last ...phase) []phase {
+	for _, p := range last {
+		for _, earlier := range phases {
+			p.after = append(p.after, earlier.name)
+		}
+		phases = append(phases, p)
+	}
+	return phases
 }
 
 // A job is one execution of a phase, together with its result.
@@ -36,10 +44,20 @@ type job struct {
 	done    chan struct{} // closed when the fields below are final
 
 	start, end time.Time
-	cpu        time.Duration // CPU time of all child processes
 	tests      []testResult
 	replays    []string // shell commands that reproduce the failures
 	err        error
+
+	mu         sync.Mutex               // guards the fields below while packages run at once
+	cpu        time.Duration            // CPU time of all child processes
+	packageCPU map[string]time.Duration // the part of it that each package has taken
+}
+
+// charge attributes CPU time to a package.
+func (j *job) charge(pkg string, cpu time.Duration) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.packageCPU[pkg] += cpu
 }
 
 // console serializes the output of concurrent jobs.
@@ -81,6 +99,7 @@ func runPhases(ctx context.Context, console *console, phases []phase) ([]*job, e
 	var ordered []*job
 	for _, p := range phases {
 		j := &job{phase: p, ctx: ctx, console: console, done: make(chan struct{})}
+		j.packageCPU = map[string]time.Duration{}
 		jobs[p.name] = j
 		ordered = append(ordered, j)
 	}
@@ -157,6 +176,15 @@ type command struct {
 // words splits a command line at white space and returns it as a command.
 func words(line string) command { return command{args: strings.Fields(line)} }
 
+// commands returns the body of a phase that runs the given command lines.
+func commands(lines ...string) func(*job) error {
+	var list []command
+	for _, line := range lines {
+		list = append(list, words(line))
+	}
+	return func(j *job) error { return j.exec(list...) }
+}
+
 // String returns the command as it would be typed into a shell.
 func (c command) String() string {
 	var quoted []string
@@ -177,14 +205,9 @@ func shellQuote(word string) string {
 	return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
 }
 
-// process prepares c to run at the job's priority.
+// process prepares c to run as a part of the job.
 func (j *job) process(c command) *exec.Cmd {
-	args := c.args
-	if j.background {
-		// This gives a third of the normal share. With less, the job's own tests would take waiting for a hang.
-		args = append([]string{"nice", "-n", "5"}, args...)
-	}
-	cmd := exec.CommandContext(j.ctx, args[0], args[1:]...)
+	cmd := exec.CommandContext(j.ctx, c.args[0], c.args[1:]...)
 	cmd.Env = append(os.Environ(), c.env...)
 	// Limit the wait for output, because a server left behind by a crashed test keeps the output pipe open.
 	cmd.WaitDelay = 10 * time.Second
@@ -203,10 +226,18 @@ func (j *job) wait(cmd *exec.Cmd) error {
 	for _, p := range signaled {
 		p.Kill() // most have already exited
 	}
-	if state := cmd.ProcessState; state != nil {
-		j.cpu += state.UserTime() + state.SystemTime()
-	}
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.cpu += cpuTime(cmd)
 	return err
+}
+
+// cpuTime returns the CPU time of a command that has ended, with that of the processes for which it has waited.
+func cpuTime(cmd *exec.Cmd) time.Duration {
+	if cmd.ProcessState == nil { // it has not started
+		return 0
+	}
+	return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime()
 }
 
 // output runs c and returns what it wrote to standard output and standard error.

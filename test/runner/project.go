@@ -1,9 +1,11 @@
 package main
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
 	"fmt"
 	"io/fs"
-	"os"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -38,8 +40,9 @@ func goCommand(verb string, flags []string, patterns ...string) []string {
 
 // A project is the checkout under test, located in the working directory.
 type project struct {
-	files   []string // all files in sourceFolders at the start of the run; sorted, slash-separated
-	scratch string   // temporary directory for the binaries built during the run
+	files []string // all files in sourceFolders at the start of the run; sorted, slash-separated
+	stamp string   // changes whenever a file of the checkout does
+	bin   string   // absolute path of the directory for the programs that the tests start
 }
 
 func openProject() (*project, error) {
@@ -47,14 +50,36 @@ func openProject() (*project, error) {
 	if err != nil {
 		return nil, err
 	}
-	scratch, err := os.MkdirTemp("", "vermilion-test")
+	stamp, err := stampFiles()
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("look for changed files: %w", err)
 	}
-	return &project{files: files, scratch: scratch}, nil
+	// The programs stay, so that the next run need not link them again, and its tests see the same paths.
+	bin, err := filepath.Abs(filepath.Join("bin", "test"))
+	return &project{files: files, stamp: stamp, bin: bin}, err
 }
 
-func (p *project) close() { os.RemoveAll(p.scratch) }
+// stampFiles returns a hash of the names, sizes and modification times of the files in the checkout. That is how the
+// go command recognizes the files that a test has read.
+func stampFiles() (string, error) {
+	hash := sha256.New()
+	err := filepath.WalkDir(".", func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case entry.IsDir() && (path == "bin" || path == ".git"):
+			return filepath.SkipDir
+		case entry.IsDir():
+			return nil
+		}
+		info, err := entry.Info()
+		if err == nil {
+			fmt.Fprintln(hash, path, info.Size(), info.Mode(), info.ModTime().UnixNano())
+		}
+		return err
+	})
+	return hex.EncodeToString(hash.Sum(nil)), err
+}
 
 func listFiles() ([]string, error) {
 	var files []string
@@ -76,11 +101,11 @@ func listFiles() ([]string, error) {
 // A packageSet is a list of packages, each named by its directory, as in "internal/net/resp".
 type packageSet []string
 
-// testedPackages returns the packages that have tests, except those of dist.
+// testedPackages returns the packages that have tests.
 func (p *project) testedPackages() packageSet {
 	var all packageSet
 	for _, file := range p.files {
-		if strings.HasSuffix(file, "_test.go") && !inTree(file, "dist") {
+		if strings.HasSuffix(file, "_test.go") {
 			all = append(all, filepath.ToSlash(filepath.Dir(file)))
 		}
 	}
@@ -88,11 +113,14 @@ func (p *project) testedPackages() packageSet {
 	return slices.Compact(all)
 }
 
+// packagesOf returns the keys of a map by package.
+func packagesOf[T any](m map[string]T) packageSet { return slices.Sorted(maps.Keys(m)) }
+
 // inTree reports whether path is the directory dir or is inside it.
 func inTree(path, dir string) bool { return path == dir || strings.HasPrefix(path, dir+"/") }
 
-// within returns the packages of s that are in the given directory trees, ordered by tree. "go test" starts packages in
-// the order of its arguments, so the slowest trees should be listed first.
+// within returns the packages of s that are in the given directory trees, ordered by tree. A run starts its packages in
+// their order, so the slowest trees should be listed first.
 func (s packageSet) within(trees ...string) packageSet {
 	var found packageSet
 	for _, tree := range trees {
@@ -142,8 +170,5 @@ func (p *project) withFinalCheck(phases []phase) []phase {
 		}
 		return nil
 	}}
-	for _, earlier := range phases {
-		check.after = append(check.after, earlier.name)
-	}
-	return append(phases, check)
+	return thenAlone(phases, check)
 }

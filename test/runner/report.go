@@ -11,16 +11,37 @@ import (
 	"time"
 )
 
-// slowestShown is the number of slow tests that the report lists.
+// slowestShown is the number of tests, and of packages, that the report lists as the slowest.
 const slowestShown = 20
 
 // writeReport summarizes a run and reports whether all of its jobs passed. start is the time at which the run began.
-func writeReport(w io.Writer, start time.Time, jobs []*job) (passed bool) {
+// limits may be nil.
+func writeReport(w io.Writer, start time.Time, jobs []*job, limits *budgets) (passed bool) {
 	writeSkipped(w, jobs)
 	writeSlowest(w, jobs)
+	writeCPUTimes(w, jobs, limits)
 	writePhases(w, start, jobs)
-	writeNotCompared(w, jobs)
+	writeTotals(w, jobs)
 	return writeFailures(w, jobs)
+}
+
+// writeTotals counts the top-level tests.
+func writeTotals(w io.Writer, jobs []*job) {
+	var passed, failed, skipped int
+	for _, j := range jobs {
+		for _, t := range j.tests {
+			switch {
+			case t.isSubtest():
+			case t.failed:
+				failed++
+			case t.skipped != "":
+				skipped++
+			default:
+				passed++
+			}
+		}
+	}
+	fmt.Fprintf(w, "\n%d passed, %d failed, %d skipped\n", passed, failed, skipped)
 }
 
 // writeSkipped lists the skipped tests, grouped by reason, so that gaps in coverage are visible.
@@ -28,7 +49,7 @@ func writeSkipped(w io.Writer, jobs []*job) {
 	byReason := map[string][]string{}
 	for _, j := range jobs {
 		for _, t := range j.tests {
-			if t.skipped != "" && !t.wasNotCompared() {
+			if t.skipped != "" {
 				reason := j.name + ": " + t.skipped
 				byReason[reason] = append(byReason[reason], t.pkg+" "+t.name)
 			}
@@ -47,31 +68,6 @@ func writeSkipped(w io.Writer, jobs []*job) {
 	}
 }
 
-// writeNotCompared names, for each missing reference server, the tests that were skipped in whole or in part.
-func writeNotCompared(w io.Writer, jobs []*job) {
-	tests := map[string]map[string][]string{} // by reason and package
-	for _, j := range jobs {
-		for _, t := range j.tests {
-			if !t.wasNotCompared() {
-				continue
-			}
-			if tests[t.skipped] == nil {
-				tests[t.skipped] = map[string][]string{}
-			}
-			name, _, _ := strings.Cut(t.name, "/")
-			tests[t.skipped][t.pkg] = append(tests[t.skipped][t.pkg], name)
-		}
-	}
-	for _, reason := range slices.Sorted(maps.Keys(tests)) {
-		fmt.Fprintf(w, "\nWARNING: %s:\n", reason)
-		for _, pkg := range slices.Sorted(maps.Keys(tests[reason])) {
-			names := tests[reason][pkg]
-			slices.Sort(names)
-			fmt.Fprintf(w, "  %s: %s\n", pkg, strings.Join(slices.Compact(names), ", "))
-		}
-	}
-}
-
 func writeSlowest(w io.Writer, jobs []*job) {
 	type row struct {
 		testResult
@@ -80,7 +76,7 @@ func writeSlowest(w io.Writer, jobs []*job) {
 	var rows []row
 	for _, j := range jobs {
 		for _, t := range j.tests {
-			if t.skipped == "" {
+			if t.skipped == "" && !t.isSubtest() {
 				rows = append(rows, row{t, j.name})
 			}
 		}
@@ -96,6 +92,35 @@ func writeSlowest(w io.Writer, jobs []*job) {
 		fmt.Fprintf(table, "  %5.1f s\t%s\t%s\t%s\n", r.elapsed.Seconds(), r.pkg, r.name, r.phase)
 	}
 	table.Flush()
+}
+
+// writeCPUTimes lists the packages that have taken the most CPU time in all phases, and those over their budget.
+func writeCPUTimes(w io.Writer, jobs []*job, limits *budgets) {
+	cpu := map[string]time.Duration{}
+	for _, j := range jobs {
+		for pkg, used := range j.packageCPU {
+			cpu[pkg] += used
+		}
+	}
+	if len(cpu) == 0 {
+		return
+	}
+	packages := packagesOf(cpu)
+	slices.SortStableFunc(packages, func(a, b string) int { return cmp.Compare(cpu[b], cpu[a]) })
+	fmt.Fprintf(w, "\nThe most CPU time, of %d packages:\n", len(packages))
+	for _, pkg := range packages[:min(len(packages), slowestShown)] {
+		fmt.Fprintf(w, "  %5.1f s  %s\n", cpu[pkg].Seconds(), pkg)
+	}
+	if limits == nil {
+		return
+	}
+	over := slices.DeleteFunc(packages, func(pkg string) bool { return cpu[pkg] <= limits.of(pkg) })
+	if len(over) > 0 {
+		fmt.Fprintln(w, "\nWARNING: over their budget of CPU time, which test/runner/budget.go sets:")
+	}
+	for _, pkg := range over {
+		fmt.Fprintf(w, "  %s: %.0f s instead of %.0f\n", pkg, cpu[pkg].Seconds(), limits.of(pkg).Seconds())
+	}
 }
 
 func writePhases(w io.Writer, start time.Time, jobs []*job) {

@@ -11,9 +11,11 @@ import (
 	"testing"
 	"time"
 
-	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
 )
+
+// testBudgets let no package of the name "dear" pass unnoticed.
+var testBudgets = &budgets{usual: time.Hour, larger: map[string]time.Duration{"dear": time.Nanosecond}}
 
 // runAndReport runs phases and returns everything that a user would see.
 func runAndReport(t *testing.T, phases ...phase) (output string, passed bool) {
@@ -24,7 +26,7 @@ func runAndReport(t *testing.T, phases ...phase) (output string, passed bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	passed = writeReport(&out, start, jobs)
+	passed = writeReport(&out, start, jobs, testBudgets)
 	return out.String(), passed
 }
 
@@ -94,8 +96,8 @@ func TestEveryKindOfFailureIsReported(t *testing.T) {
 		"crashes/a_test.go": `func TestA(t *testing.T) { go panic("in a goroutine"); select {} }`,
 		"broken/a_test.go":  `func TestA(t *testing.T) { undefinedName() }`,
 	})
-	all := testRun{env: []string{"VERMILION_SEED=7"}, packages: []string{"./..."}}
-	none := testRun{flags: []string{"-run=NoSuchTest"}, packages: []string{"./passes"}}
+	all := testRun{env: []string{"VERMILION_SEED=7"}, packages: packageSet{"..."}}
+	none := testRun{only: "NoSuchTest", packages: packageSet{"passes"}}
 	output, passed := runAndReport(t, phase{name: "all", run: all.run}, phase{name: "none", run: none.run})
 	if passed {
 		t.Error("the run passed, want a failure")
@@ -103,7 +105,7 @@ func TestEveryKindOfFailureIsReported(t *testing.T) {
 	wantOutput(t, output,
 		"ok  \t"+oracle.Module+"/passes", "no such program: passes TestB", "wrong reply", "panic: in a goroutine",
 		"undefined: undefinedName", "FAIL\tall: tests failed in broken, crashes, fails", "FAIL\tnone: no test was run",
-		"VERMILION_SEED=7 go test -count=1 -run '^TestA$' ./fails\n",
+		"\n1 passed, 1 failed, 1 skipped\n", "VERMILION_SEED=7 go test -count=1 -run '^TestA$' ./fails\n",
 		"VERMILION_SEED=7 go test -count=1 -run '^TestA$' ./crashes\n",
 		"VERMILION_REQUIRE_PROGRAMS=1 VERMILION_SEED=7 go test -count=1 ./broken\n")
 }
@@ -112,27 +114,48 @@ func TestRunSpansModules(t *testing.T) {
 	const fails = `func TestA(t *testing.T) { t.Fail() }`
 	enterModule(t, map[string]string{"a/a_test.go": fails, "test/b/a_test.go": fails})
 	writeFile(t, "test/go.mod", "module "+oracle.Module+"/test")
-	r := testRun{packages: []string{"./test/b", "./a"}}
-	output, _ := runAndReport(t, phase{name: "both", run: r.runCached})
-	wantOutput(t, output, "tests failed in a\n", "tests failed in test/b\n",
+	r := testRun{packages: packageSet{"test/b", "a"}}
+	output, _ := runAndReport(t, phase{name: "both", run: r.run})
+	wantOutput(t, output, "tests failed in a, test/b\n",
 		" go test -count=1 -run '^TestA$' ./a\n", " go test -C test -count=1 -run '^TestA$' ./b\n")
 }
 
-func TestOnlyTestsThatStartNoProgramsAreCached(t *testing.T) {
-	const test = "func TestA(t *testing.T) {}"
+func TestCachedResultsFollowTheFiles(t *testing.T) {
 	enterModule(t, map[string]string{
-		"pure/a_test.go":     test,
-		"helper/a.go":        `import _ "os/exec"; var _ testing.T`,
-		"starts/a_test.go":   `import _ "` + oracle.Module + `/helper"; ` + test,
-		"external/a_test.go": test,
+		"unit/a_test.go": `func TestA(t *testing.T) {}`,
+		"test/guide/a_test.go": `import "os"
+			func TestA(t *testing.T) {
+				if text, _ := os.ReadFile("../../guide"); string(text) != "right" { t.Fail() }
+			}`,
 	})
-	writeFile(t, "external/b_test.go", `package a_test; import _ "os/exec"`)
-	r := testRun{packages: []string{"./pure", "./starts", "./external"}}
-	runAndReport(t, phase{name: "first", run: r.runCached})
-	output, passed := runAndReport(t, phase{name: "second", run: r.runCached})
-	wantOutput(t, output, "/pure\t(cached)", "/starts\t", "/external\t")
-	if !passed || strings.Count(output, "(cached)") != 1 {
-		t.Errorf("want success with one cached package:\n%s", output)
+	writeFile(t, "test/go.mod", "module "+oracle.Module+"/test")
+	run := func() (output string) {
+		stamp, err := stampFiles()
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := testRun{packages: packageSet{"unit", "test/guide"}, stamp: stamp}
+		output, _ = runAndReport(t, phase{name: "a", run: r.run})
+		return output
+	}
+	writeFile(t, "guide", "right")
+	run()
+	writeFile(t, "bin/program", "")
+	wantOutput(t, run(), "/unit\t(cached)", "/test/guide\t(cached)")
+	writeFile(t, "guide", "mistaken")
+	wantOutput(t, run(), "/unit\t(cached)", "tests failed in test/guide\n")
+}
+
+func TestReportNamesPackagesOverBudget(t *testing.T) {
+	const test = "func TestA(t *testing.T) {}"
+	enterModule(t, map[string]string{"cheap/a_test.go": test, "dear/a_test.go": test})
+	output, passed := runAndReport(t, phase{name: "a", run: testRun{packages: packageSet{"cheap", "dear"}}.run})
+	_, over, _ := strings.Cut(output, "over their budget")
+	if !passed || !strings.Contains(over, "dear") || strings.Contains(over, "cheap") {
+		t.Errorf("want success, and only dear over its budget:\n%s", output)
+	}
+	if !regexp.MustCompile(`(?m)^ok .*/cheap\t.*\tCPU \d`).MatchString(output) {
+		t.Errorf("the CPU time of cheap is missing:\n%s", output)
 	}
 }
 
@@ -146,45 +169,17 @@ func TestPackagesMustRunTheirTests(t *testing.T) {
 		"hidden/a.go":         `var _ testing.T`,
 		"hidden/a_js_test.go": test,
 	})
-	all := testRun{packages: []string{"./passes", "./benchmark", "./nomain", "./exits", "./hidden"}}
-	filtered := testRun{flags: []string{"-run=TestA"}, packages: []string{"./passes", "./hidden"}}
+	all := testRun{packages: packageSet{"passes", "benchmark", "nomain", "exits", "hidden"}}
+	filtered := testRun{only: "TestA", packages: packageSet{"passes", "hidden"}}
 	output, _ := runAndReport(t, phase{name: "all", run: all.run}, phase{name: "filtered", run: filtered.run})
 	wantOutput(t, output,
 		"FAIL\tall: tests failed in exits, hidden, nomain\n", "exits: the process exited during a test",
 		"nomain: none of its tests was run", "=== filtered: passed")
 }
 
-func TestUnitTestsDoNotNeedTheInstallation(t *testing.T) {
-	t.Setenv(oracletest.HideVariable, "")
-	enterModule(t, map[string]string{"a/a_test.go": `import "os"
-		func TestAlone(t *testing.T) {}
-		func TestCompared(t *testing.T) {
-			t.Run("x", func(t *testing.T) {
-				if os.Getenv("` + oracletest.HideVariable + `") != "" { t.Skip("` + oracletest.MissingPrefix + `redis") }
-				t.Error("wrong reply")
-			})
-		}`})
-	for installation, want := range map[error]string{
-		nil:                      "FAIL\tunits, with programs: tests failed in a",
-		errors.New("no network"): "FAIL\tunits, with programs: not run",
-	} {
-		phases := []phase{{name: "install", run: func(*job) error { return installation }}}
-		units := campaigns{}.units(plainBuild, packageSet{"a"}).phases(phase{name: "units"}, testRun.run)
-		output, _ := runAndReport(t, append(phases, units...)...)
-		wantOutput(t, output, "=== units: passed", want)
-	}
-}
-
-func TestReportNamesWhatWasNotCompared(t *testing.T) {
-	const body = `(t *testing.T) { t.Skip("` + oracletest.NotComparedPrefix + `Valkey") };`
-	enterModule(t, map[string]string{"a/a_test.go": "func TestA" + body + "func TestB" + body})
-	output, _ := runAndReport(t, phase{name: "a", run: testRun{packages: []string{"./a"}}.run})
-	wantOutput(t, output, "=== a: passed", "not compared with Valkey:\n  a: TestA, TestB\n")
-}
-
 func TestRaceInServerHasReplay(t *testing.T) {
 	stubPrograms(t, map[string]string{"go": `echo "DATA RACE" >"${GORACE##*log_path=}.1"`})
-	r := testRun{server: &server{flags: []string{"-race"}}, flags: []string{"-run=Load"}, packages: []string{"./a"}}
+	r := testRun{server: &server{flags: []string{"-race"}}, only: "Load", packages: packageSet{"a"}}
 	output, _ := runAndReport(t, phase{name: "load", run: r.run})
 	wantOutput(t, output, "1 processes reported data races",
 		"VERMILION_BUILD=-race GORACE=halt_on_error=1 go test -count=1 -run=Load ./a\n")
@@ -196,16 +191,15 @@ func openRealProject(t *testing.T) *project {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(p.close)
 	return p
 }
 
 // A package that is renamed must not silently drop out of its group.
 func TestGroupsNamePackages(t *testing.T) {
 	all := openRealProject(t).testedPackages()
-	groups := slices.Concat(invariantPackages, concurrentPackages, harnessPackages, waitingSuites, slowSuites,
-		loadSuites, sharedStructures, serialPackages, quickUnits, alsoConcurrent, suitesWithoutRace, worldSuites,
-		[]string{packagingSuite, soakSuite, realLifeSuite, runbooksSuite})
+	groups := slices.Concat(invariantPackages, concurrentPackages, harnessPackages, fullRunSuites, loadSuites,
+		sharedStructures, serialPackages, slowUnderRace, quickUnits, alsoConcurrent, suitesWithoutRace, worldSuites,
+		packagesOf(gateBudgets.larger), []string{releaseBuilder, soakSuite, durableSuite, backupSuite})
 	for _, tree := range groups {
 		if len(all.within(tree)) == 0 {
 			t.Errorf("%s has no tests", tree)
@@ -216,14 +210,13 @@ func TestGroupsNamePackages(t *testing.T) {
 // A test that is renamed must not silently drop out of its selection.
 func TestPatternsNameTests(t *testing.T) {
 	all := openRealProject(t).testedPackages()
-	for pattern, packages := range map[string]packageSet{
+	selections := map[string]packageSet{
 		loadTests:       all.within(loadSuites...),
 		concurrentTests: sharedStructures,
 		worldTests:      worldSuites,
-		quickTests:      quickSuites,
-		comparisons:     quickUnits,
 		bulkTests:       all.within(concurrentPackages...).except(serialPackages...),
-	} {
+	}
+	check := func(pattern string, packages ...string) {
 		var names []string
 		for _, pkg := range packages {
 			found, err := testNames(pkg)
@@ -238,11 +231,22 @@ func TestPatternsNameTests(t *testing.T) {
 			}
 		}
 	}
+	for pattern, packages := range selections {
+		check(pattern, packages...)
+	}
+	for _, suites := range []map[string]string{quickSuites, gateSuites} {
+		for pkg, pattern := range suites {
+			check(pattern, pkg)
+		}
+	}
 }
 
 func TestPlansAreWellFormed(t *testing.T) {
 	p := openRealProject(t)
-	plans := map[string][]phase{"quick": quickRun(p), "standard": standardRun(p)}
+	plans := map[string][]phase{
+		"quick": quickRun(p), "gate": gateRun(p), "standard": standardRun(p),
+		"repeat": repeatRun(p, map[string][]string{"internal/acl": {"TestA"}, "internal/types": {"TestB"}}, 2),
+	}
 	for _, part := range parts {
 		plans[part.name] = part.plan(p, campaigns{scale: 1})
 	}

@@ -13,24 +13,20 @@ const (
 	// conventional CI=true cannot serve this purpose, because CI services set it even for a plain "go test", when the
 	// programs are not installed.
 	RequireVariable = "VERMILION_REQUIRE_PROGRAMS"
-	// RequireReferencesVariable does the same for the reference servers that Debian 12 does not package.
-	RequireReferencesVariable = "VERMILION_REQUIRE_REFERENCES"
-	// HideVariable makes all programs count as missing, so that a run behaves the same whatever is installed.
+	// HideVariable makes all programs count as missing, so that a run behaves the same whatever is installed. It
+	// overrides RequireVariable.
 	HideVariable = "VERMILION_HIDE_PROGRAMS"
 )
 
-// Prefixes of the messages of skipped tests, by which the test runner classifies them.
-const (
-	MissingPrefix     = "missing program: "
-	NotComparedPrefix = "not compared with "
-)
+// MissingPrefix begins the message with which [Missing] skips a test. The test runner looks for it.
+const MissingPrefix = "missing program: "
 
 // Missing ends a test that needs a program or file that this machine does not have. The message must name what is
 // missing. The test is skipped, or fails if [RequireVariable] is set.
 func Missing(tb testing.TB, format string, args ...any) {
 	tb.Helper()
 	message := MissingPrefix + fmt.Sprintf(format, args...)
-	if os.Getenv(RequireVariable) != "" {
+	if os.Getenv(RequireVariable) != "" && !programsAreHidden() {
 		tb.Fatal(message)
 	}
 	tb.Skip(message)

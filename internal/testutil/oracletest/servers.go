@@ -15,9 +15,6 @@ const (
 	Valkey9 = "valkey9" // its programs are installed under redis-* names
 )
 
-// optionalServers holds the full names of the servers that may become impossible to obtain.
-var optionalServers = map[string]string{Redis8: "Redis 8.0", Redis88: "Redis 8.8", Valkey9: "Valkey 9.1"}
-
 // Find returns the path of a program, such as redis-server or redis-cli. server is one of the constants above, and
 // selects the installation that the program comes from.
 func Find(server, program string) (string, error) {
@@ -39,21 +36,12 @@ func Find(server, program string) (string, error) {
 	return path, nil
 }
 
-// Need is like Find, but ends the test if the program is not installed. For Debian 12's Redis, it calls [Missing]. For
-// a newer server, it skips the test unless [RequireReferencesVariable] is set.
+// Need is like Find, but ends the test as [Missing] does if the program is not installed.
 func Need(tb testing.TB, server, program string) string {
 	tb.Helper()
 	path, err := Find(server, program)
-	if err == nil {
-		return path
-	}
-	name, optional := optionalServers[server]
-	if !optional || programsAreHidden() {
+	if err != nil {
 		Missing(tb, "%v", err)
 	}
-	if os.Getenv(RequireReferencesVariable) != "" {
-		tb.Fatal(err)
-	}
-	tb.Skipf("%s%s, which test/install-servers has not installed", NotComparedPrefix, name)
-	return ""
+	return path
 }
