@@ -2,7 +2,7 @@
 //
 //	go -C dist run ./build                      all platforms, into bin/packages
 //	go -C dist run ./build -only linux/amd64
-//	go -C dist run ./build -tag v0.1.0 -image registry.example.com/vermilion      a release; see RELEASING.md
+//	go -C dist run ./build -tag v0.2.0 -image registry.example.com/vermilion      a release; see RELEASING.md
 //
 //	vermilion_VERSION_amd64.deb           replaces Debian's redis-server, redis-tools and redis-sentinel
 //	vermilion-VERSION-1.x86_64.rpm        the equivalent for Fedora and related distributions
@@ -12,7 +12,7 @@
 //	vermilion-VERSION.spdx.json           the software bill of materials (SBOM), in SPDX format
 //	SHA256SUMS
 //
-// VERSION is the project's version followed by the commit time, for example 0.1.0+20261222180000.
+// VERSION is the project's version followed by the commit time, for example 0.2.0+20261222180000.
 //
 // Every directory under cmd is a program and is included in all artifacts, together with the license notices of the
 // third-party code that is linked in. The deb and rpm packages also contain manual pages generated from --help, and the

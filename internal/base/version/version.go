@@ -4,7 +4,7 @@ package version
 import "fmt"
 
 // Vermilion is the project's own version number. INFO server reports it as vermilion_version.
-const Vermilion = "0.1.0"
+const Vermilion = "0.2.0"
 
 // Field ends the --version line of the programs that Redis has too. Scripts take Redis's fields by their position, or
 // take the first number that looks like a version, so ours comes after them. Redis's own line may have a second number
