@@ -98,7 +98,7 @@ var kinds = [...]string{"role", "user"}
 // Normalize converts the words of a user or role line to the canonical form that Users.Lines returns. It returns "" for
 // an invalid line.
 func (us *Users) Normalize(words []string) string {
-	scratch := &Users{nil, map[string]*User{}, us.roles, us.table, us.allChannels, us.requirepass}
+	scratch := &Users{map[string]*User{}, us.roles, us.table, us.allChannels, us.requirepass}
 	d, _, err := Declare(nil, words)
 	if err == nil {
 		if d.Kind == "role" {
@@ -132,7 +132,7 @@ func (us *Users) Text() string { return strings.Join(us.Lines(false), "\n") + "\
 // invalid, nothing changes and the error describes all invalid lines. If the text lacks the default user, that user
 // has all permissions and the password of requirepass.
 func (us *Users) Replace(path, text string) (deleted []*User, err error) {
-	next := &Users{nil, map[string]*User{}, map[string]*Role{}, us.table, us.allChannels, us.requirepass}
+	next := &Users{map[string]*User{}, map[string]*Role{}, us.table, us.allChannels, us.requirepass}
 	var errs strings.Builder
 	for _, kind := range kinds {
 		for i, line := range strings.Split(text, "\n") {
@@ -154,11 +154,6 @@ func (us *Users) Replace(path, text string) (deleted []*User, err error) {
 	if errs.Len() != 0 {
 		return nil, errors.New(errs.String() +
 			"WARNING: ACL errors detected, no change to the previously active ACL rules was performed")
-	}
-	for _, u := range next.byName {
-		if err := us.checkLimits(u); err != nil {
-			return nil, err
-		}
 	}
 	if next.byName[DefaultName] == nil {
 		next.byName[DefaultName] = next.newDefaultWithPassword()

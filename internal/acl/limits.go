@@ -2,7 +2,6 @@ package acl
 
 import (
 	"math"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -54,18 +53,4 @@ func (l *Limits) apply(rule string) error {
 	}
 	*limit = n
 	return nil
-}
-
-// DefinesLimits reports whether the definition of a user has limits.
-func DefinesLimits(definition []string) bool { return slices.ContainsFunc(definition, isLimitRule) }
-
-func isLimitRule(rule string) bool { return strings.HasPrefix(rule, "max-") }
-
-// checkLimits returns the error of CheckLimits if u has limits that the existing user of its name does not have.
-func (us *Users) checkLimits(u *User) error {
-	old := us.byName[u.Name]
-	if us.CheckLimits == nil || u.Limits == (Limits{}) || (old != nil && old.Limits == u.Limits) {
-		return nil
-	}
-	return us.CheckLimits()
 }

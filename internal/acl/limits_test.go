@@ -36,24 +36,11 @@ func TestLimitRules(t *testing.T) {
 		if err != nil || loaded.Get("u").Limits != u.Limits || defined.Text() != us.Text() {
 			t.Errorf("%s: got %v and the copies\n%s%s", step.rules, err, loaded.Text(), defined.Text())
 		}
-		if has := u.Limits != (Limits{}); DefinesLimits(u.Definition()) != has || strings.Contains(us.Text(), "max-") != has {
+		if has := u.Limits != (Limits{}); strings.Contains(us.Text(), "max-") != has {
 			t.Errorf("%s: the users are\n%s", step.rules, us.Text())
 		}
 	}
 	if err := us.SetRole("r", []string{"max-connections=1"}); !errors.Is(err, ErrSyntax) {
 		t.Errorf("a role with a limit: got %v", err)
-	}
-}
-
-func TestCheckLimits(t *testing.T) {
-	us, tooOld := NewUsers(cmdtable.ServerTable(), false), errors.New("too old")
-	us.CheckLimits = func() error { return tooOld }
-	_, loadErr := us.Replace("f", "user u on max-cpu-percent=1")
-	setErr := us.Set("u", []string{"max-connections=1"})
-	if !errors.Is(loadErr, tooOld) || !errors.Is(setErr, tooOld) || us.Get("u") != nil {
-		t.Errorf("got %v, %v and the users\n%s", loadErr, setErr, us.Text())
-	}
-	if err := us.Set("u", []string{"on", "max-connections=0"}); err != nil {
-		t.Error(err)
 	}
 }

@@ -53,9 +53,6 @@ func (us *Users) Set(name string, rules []string) error {
 	if err := applyAll("SETUSER", rules, func(rule string) error { return us.apply(next, rule) }); err != nil {
 		return err
 	}
-	if err := us.checkLimits(next); err != nil {
-		return err
-	}
 	next.rebuildSelectors()
 	us.put(next)
 	return nil
@@ -119,7 +116,7 @@ func (us *Users) apply(u *User, rule string) error {
 			return u.setPassword(rule[0], rule[1:])
 		case strings.HasPrefix(word, "role="):
 			return us.setRoles(u, rule[len("role="):])
-		case isLimitRule(word):
+		case strings.HasPrefix(word, "max-"):
 			return u.Limits.apply(word)
 		}
 		return us.applyPermission(&u.ownPermissions, rule)

@@ -98,9 +98,6 @@ func (u *User) clone() *User {
 
 // Users holds the users and roles of a server. The default user always exists.
 type Users struct {
-	// CheckLimits, if not nil, can refuse the new limits that Set or Replace would give a user.
-	CheckLimits func() error
-
 	byName      map[string]*User
 	roles       map[string]*Role
 	table       *cmdtable.Table // the commands that rules refer to; unaffected by rename-command
@@ -110,7 +107,7 @@ type Users struct {
 
 // NewUsers returns the users of a new server. The only user is "default", which has all permissions and no password.
 func NewUsers(table *cmdtable.Table, allChannels bool) *Users {
-	us := &Users{nil, map[string]*User{}, map[string]*Role{}, table, allChannels, ""}
+	us := &Users{map[string]*User{}, map[string]*Role{}, table, allChannels, ""}
 	us.byName[DefaultName] = us.newDefault()
 	return us
 }

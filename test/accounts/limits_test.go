@@ -175,30 +175,3 @@ func TestLimitsInGroup(t *testing.T) {
 		}
 	})
 }
-
-// A node of the previous release would take all permissions from a user with limits, in any shard.
-func TestLimitsWaitForLogFormat(t *testing.T) {
-	simulate(t, func(t *testing.T, w *world.World) {
-		c := grouptest.NewCluster(simulated.In(w, grouptest.Options{}))
-		current, old := c.NewGroup(t), c.NewGroup(t)
-		for _, n := range old.Nodes {
-			n.Args = []string{"--raft-max-log-format", "4"}
-		}
-		c.Assemble(t, current, old)
-		limited := setUser("u", "max-connections=2")
-		oracle.WantError(t, old.AwaitLeader(t), "log format 5, which this Raft group", limited...)
-		oracle.AwaitError(t, current.AwaitLeader(t), "log format 5, which the shard 's2'", limited...)
-		old.Must(t, setUser("u", "max-connections=0")...)
-		for _, n := range old.Nodes {
-			n.Stop(t)
-			n.Args = nil
-			n.Start(t)
-			old.AwaitHealthy(t)
-		}
-		oracle.Await(t, current.AwaitLeader(t), "OK", limited...)
-		for _, n := range old.Nodes {
-			oracle.AwaitPart(t, n, "max-connections=2", "ACL", "LIST")
-		}
-		c.Verify(t)
-	})
-}

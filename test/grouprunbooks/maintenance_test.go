@@ -22,7 +22,7 @@ var maintenanceRunbooks = []runbook{{
 	sections: []string{operations + "Versions and the log format"},
 	scene:    healthyGroup,
 	steps: steps(
-		rollingRestart("abc", "b", "raft-max-log-format 4"),
+		rollingRestart("abc", "b", "raft-max-log-format 5"),
 		onEach("b", "remove the setting and restart", func(m *machine) error {
 			m.unconfigure("raft-max-log-format")
 			return m.restart()

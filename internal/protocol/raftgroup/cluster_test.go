@@ -85,7 +85,7 @@ func newMachines(t *testing.T, seed uint64, count int) *cluster {
 	for i := range count {
 		m := &machine{
 			Node: c.AddNode(), c: c, address: string(rune('a' + i)), rate: 0.89 + 0.22*c.Rand.Float64(),
-			mayFound: true, addresses: []string{"a", "b", "c"}, maxFormat: Format,
+			mayFound: true, addresses: []string{"a", "b", "c"}, minFormat: previousFormat, maxFormat: Format,
 		}
 		m.wipe()
 		m.Crash()

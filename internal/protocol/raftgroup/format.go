@@ -24,12 +24,18 @@ import (
 const (
 	// MinFormat is the oldest format that this server can apply.
 	MinFormat = 4
+	// MinWrittenFormat is the oldest format in which it logs. It follows a leader of an older one, but as the leader
+	// it switches the group before anything else, so that no feature of this format has to ask for it.
+	MinWrittenFormat = 5
 	// Format is the newest format that this server can apply.
 	Format = 5
 )
 
+// writtenFormat returns the format in which this node logs as the leader.
+func (n *Node) writtenFormat() int { return max(n.cfg.MinFormat, n.membership.Format) }
+
 // offeredFormat returns the newest format to which this node agrees.
-func (n *Node) offeredFormat() int { return max(n.cfg.MinFormat, n.cfg.MaxFormat, n.membership.Format) }
+func (n *Node) offeredFormat() int { return max(n.cfg.MaxFormat, n.writtenFormat()) }
 
 // commonFormat returns the newest format to which all the given nodes agree. A node that is not reachable agrees only
 // to the current one, because it may come back with any version of the server.
@@ -42,7 +48,7 @@ func (n *Node) commonFormat(members []Member) int {
 			format = 0
 		}
 	}
-	return max(format, n.membership.Format, n.cfg.MinFormat)
+	return max(format, n.writtenFormat())
 }
 
 // raiseFormat proposes a newer format, if the group is complete and all its nodes agree to one.
@@ -53,4 +59,19 @@ func (n *Node) raiseFormat() {
 		n.host.Logf(logfile.Notice, "All nodes of the Raft group support log format %d. Switching to it.", next.Format)
 		n.proposeChange(pb.ConfChangeUpdateNode, 0, next)
 	}
+}
+
+// leaveOldFormat makes the switch to Config.MinFormat the first proposal of a tenure, if the group has an older format.
+// It reports whether it did. The other nodes are not asked: one that lacks the format rejects this entry, and so never
+// receives those after it.
+func (n *Node) leaveOldFormat() bool {
+	next := n.membership
+	next.Format = n.writtenFormat()
+	if next.Format == n.membership.Format || !n.established() || n.tenure.changeIndex != 0 {
+		return false
+	}
+	n.host.Logf(logfile.Notice, "This version does not write log format %d. Switching the Raft group to format %d.",
+		n.membership.Format, next.Format)
+	n.proposeChange(pb.ConfChangeUpdateNode, 0, next)
+	return true
 }

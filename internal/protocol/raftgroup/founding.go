@@ -73,7 +73,7 @@ func (n *Node) planFounding() (members []Member, founder, obstacle string) {
 		if address == n.peers.self.address {
 			p = &peer{id: n.cfg.ID, Hello: Hello{
 				Addresses: addresses, Hears: []uint64{n.cfg.ID}, MayFound: n.cfg.MayFound, HasData: n.cfg.HasData,
-				UsersSum: n.cfg.UsersSum, Standbys: n.cfg.Standbys, Format: n.offeredFormat(),
+				UsersSum: n.cfg.UsersSum, Standbys: n.cfg.Standbys,
 			}}
 		}
 		// A Hello that names this node was sent after this node got its ID. An older one might predate a group of which
@@ -125,8 +125,6 @@ func (n *Node) founderObstacle(address string, p *peer, others []Member) string 
 	case p.UsersSum != n.cfg.UsersSum:
 		return "requirepass and the ACL users must be the same on all nodes that found a group, but differ between " +
 			"this node and " + address
-	case len(p.Standbys) != 0 && p.Format < standbyFormat:
-		return fmt.Sprintf("standbys need log format %d; raise raft-max-log-format on %s", standbyFormat, address)
 	case p.HasData && slices.Contains(p.Standbys, address):
 		return "the standby " + address + " has an RDB file or an AOF; move it to one of raft-nodes, or away"
 	}
@@ -208,8 +206,8 @@ func (n *Node) storeFounder(s snapshot) {
 	addresses, standbys := n.foundingAddresses()
 	s.Index, s.Term = n.disk.lastIndex+1, n.term()+1
 	s.Summary = logSummary{}
-	format := n.membership.Format // a recovery keeps it, because the other nodes may be older
-	if format == 0 {
+	format := n.writtenFormat() // a recovery does not negotiate, because the other nodes may be older
+	if n.membership.History == "" {
 		format = n.commonFormat(n.founders)
 	}
 	s.Membership = Membership{

@@ -120,6 +120,9 @@ func (n *Node) propose() bool {
 	if t == nil || t.handedOver {
 		return false
 	}
+	if n.leaveOldFormat() {
+		return true
+	}
 	if t.term != n.dataset.executed.term {
 		return n.handOver()
 	}

@@ -52,6 +52,7 @@ type machine struct {
 	addresses  []string
 	standbys   []string
 	mayMove    bool
+	minFormat  int
 	maxFormat  int
 	initial    data // the dataset that it has before it joins a group
 	hasForked  bool // it has committed writes that the group has lost, so its data is not checked
@@ -125,7 +126,7 @@ func (m *machine) start() {
 			ID: m.id, Addresses: m.addresses, ElectionTimeout: electionTimeout, SnapshotLogSize: 2 << 10,
 			MayMove: m.mayMove, Standbys: m.standbys,
 			MinLogSlack: 4 << 10, MaxEntrySize: 3 * writeSize / 2, MayFound: m.mayFound,
-			MinFormat: previousFormat, MaxFormat: m.maxFormat, MinPromise: minPromise,
+			MinFormat: m.minFormat, MaxFormat: m.maxFormat, MinPromise: minPromise,
 			HasData: m.initial.writes != 0, NewHistory: m.c.newHistory,
 		}, m.log, m)
 	}

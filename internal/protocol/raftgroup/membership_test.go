@@ -195,6 +195,45 @@ func TestFormatRisesOnceAllNodesSupportIt(t *testing.T) {
 	c.verify()
 }
 
+// The leader does not wait for a node that is down, or for one that would rather keep the old format.
+func TestLeaderLeavesAnOldFormatBeforeItsFirstWrite(t *testing.T) {
+	c := newCluster(t, 1)
+	for _, m := range c.machines {
+		m.maxFormat = previousFormat
+	}
+	c.restore()
+	c.settle()
+	old := c.leader()
+	voters := except([]*machine{c.at("a"), c.at("b"), c.at("c")}, old)
+	upgraded := voters[0]
+	upgraded.stop(false)
+	upgraded.minFormat = Format
+	upgraded.start()
+	c.settle()
+	c.Run(electionTimeout)
+	if s := upgraded.node.Status(); s.Format != previousFormat || !strings.Contains(s.Problem, "log format") {
+		t.Fatalf("want a follower that reports the older nodes: %+v", s)
+	}
+
+	voters[1].stop(false)
+	c.idle = false
+	c.must(old.node.Transfer(upgraded.address))
+	if !c.runUntil(10, func() bool { return c.leader() == upgraded }) {
+		c.stall("the upgraded node does not lead")
+	}
+	if term := upgraded.node.tenure; term.changeIndex != term.firstIndex+1 {
+		t.Errorf("the tenure begins at entry %d, and switches the format at %d", term.firstIndex, term.changeIndex)
+	}
+	c.restore()
+	c.settle()
+	for _, m := range append(voters, old) {
+		if m.state.Format != Format {
+			t.Errorf("%s has format %d", m.address, m.state.Format)
+		}
+	}
+	c.verify()
+}
+
 func TestFollowerIsNotCaughtUpWhileItApplies(t *testing.T) {
 	c := foundedCluster(t, 1)
 	c.idle = true

@@ -36,7 +36,7 @@ type Config struct {
 	MinLogSlack int64
 	// MaxEntrySize is the largest part of a batch that one entry carries, in bytes.
 	MaxEntrySize int
-	// MinFormat is the log format of a group whose founders do not agree to a newer one.
+	// MinFormat is the oldest log format in which the node founds or leads a group; see MinWrittenFormat.
 	MinFormat int
 	// MaxFormat is the newest log format to which the node lets the group switch. It must not exceed Format.
 	MaxFormat int

@@ -22,9 +22,6 @@ import (
 // Every step is committed by a majority of the voters of its time. Halfway, neither site has one alone, so a broken
 // link stops the group. No step is ever taken on a timer. For a site that is gone, see replaced.go.
 
-// standbyFormat is the first log format that has standbys.
-const standbyFormat = 5
-
 func (m *Membership) hasStandby(address string) bool { return slices.Contains(m.Standbys, address) }
 
 // lists reports whether the operator wants a voter or a standby at an address.
@@ -57,10 +54,6 @@ func (n *Node) AddStandby(address string) error {
 		return err
 	}
 	next := n.membership
-	if next.Format < standbyFormat {
-		return fmt.Errorf("standbys need log format %d, but the group uses %d; upgrade all nodes, and remove any "+
-			"raft-max-log-format", standbyFormat, next.Format)
-	}
 	next.Standbys = append(slices.Clone(next.Standbys), address)
 	return n.changeAddresses(next)
 }

@@ -20,14 +20,6 @@ func (c *cluster) must(err error) {
 	}
 }
 
-func TestStandbysNeedTheNewFormat(t *testing.T) {
-	c := newCluster(t, 1)
-	c.at("b").maxFormat = standbyFormat - 1
-	c.restore()
-	c.settle()
-	wantError(t, c.leader().node.AddStandby("d"), "upgrade all nodes")
-}
-
 func TestStandbyIsAddedAndRemoved(t *testing.T) {
 	c := foundedCluster(t, 1)
 	standby := c.at("d")

@@ -290,7 +290,7 @@ func (n *Node) problem(s *Status) string {
 	return strings.Join(troubles, "; ")
 }
 
-// joinObstacle returns why the node at one of the group's addresses cannot become a member, or "".
+// joinObstacle returns why the node at one of the group's addresses cannot be a member, or "".
 func (n *Node) joinObstacle(address string) string {
 	p := n.peerAt(address)
 	if p == nil {
@@ -302,9 +302,9 @@ func (n *Node) joinObstacle(address string) string {
 	case n.isOtherGroup(p.history):
 		return fmt.Sprintf("%s belongs to a group of the same name that was founded or recovered separately; "+
 			"on the node whose data is obsolete, move raft-dir away and restart", address)
-	case p.history == "" && p.Format < n.membership.Format:
-		return fmt.Sprintf("%s cannot join, because the group uses log format %d and that node only %d; upgrade "+
-			"it, or raise its raft-max-log-format", address, n.membership.Format, p.Format)
+	case p.Format < n.writtenFormat():
+		return fmt.Sprintf("%s agrees only to log format %d, but the group needs %d; upgrade that node, or raise its "+
+			"raft-max-log-format", address, p.Format, n.writtenFormat())
 	}
 	return ""
 }

@@ -133,9 +133,6 @@ func (st *State) Adopt(w *keyspace.Worker, template []byte) error {
 	if err == nil {
 		_, err = st.build(users)
 	}
-	if err == nil && users.hasLimits() {
-		err = CheckFormatForLimits("the new shard", st.node.Format())
-	}
 	if err == nil {
 		err = st.changeSettings(w, st.settings.changeTo(settings))
 	}

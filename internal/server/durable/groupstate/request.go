@@ -184,9 +184,6 @@ func (st *State) checkAccess(change access) error {
 	result := st.users.group.clone()
 	result.update(change)
 	users, err := st.build(result)
-	if err == nil && change.hasLimits() {
-		err = st.checkLimits()
-	}
 	if err != nil || change.password == "" {
 		return err
 	}

@@ -19,8 +19,6 @@ type Node interface {
 	History() string
 	// IsBehind reports whether the node neither leads nor has caught up with a leader. Any goroutine may call it.
 	IsBehind() bool
-	// Format returns the format of the log. Any goroutine may call it.
-	Format() int
 	// RefuseChange returns the error for a change on a node that does not lead. It is called inside the gate.
 	RefuseChange(s *engine.Session) string
 }
@@ -35,9 +33,6 @@ type Clients interface {
 // State is a node's Registry with the kinds that every group has.
 type State struct {
 	*Registry
-	// CheckShardsForLimits, if not nil, returns an error unless all other shards can have users with limits. It is
-	// called inside the gate.
-	CheckShardsForLimits func() error
 
 	node Node
 
@@ -84,7 +79,6 @@ func (st *State) Start() {
 		st.settings.group[name] = st.engine.Cfg.Get(name)[0].Value
 	}
 	st.engine.LeaveSettingsToGroup()
-	st.engine.Users.CheckLimits = st.checkLimits
 	st.Registry.Start()
 }
 

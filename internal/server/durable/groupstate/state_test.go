@@ -27,7 +27,6 @@ type testNode struct {
 }
 
 func (n *testNode) History() string                                        { return n.history }
-func (n *testNode) Format() int                                            { return limitsFormat }
 func (n *testNode) IsBehind() bool                                         { return n.behind }
 func (n *testNode) RefuseChange(*engine.Session) string                    { return "" }
 func (n *testNode) DisconnectDeniedSubscribers(*engine.Session, *acl.User) {}

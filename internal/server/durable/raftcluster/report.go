@@ -23,7 +23,7 @@ type report struct {
 	Table   *slottable.Table // nil until all nodes of the group have stored a change of the members
 	Group   group
 	Users   groupstate.Users
-	Format  int                 // of the log; 0 from the releases before format 5
+	Format  int                 // of the log
 	Down    []slottable.ShardID // the shards that do not answer its polls
 	// Sums has a checksum for each thing that should be equal on all shards, by its description.
 	Sums map[string]uint64

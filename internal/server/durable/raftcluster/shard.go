@@ -93,7 +93,6 @@ func New(e *engine.Engine, sub Subsystems) *Shard {
 	e.Hooks.DialPeer = s.dialPeer
 	e.Hooks.RoleChanged = append(e.Hooks.RoleChanged, s.roleChanged)
 	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, s.watchDisks)
-	s.group.Shared.CheckShardsForLimits = s.checkShardsForLimits
 	s.mover.Authority = authority{s}
 	e.Space.DropHidden = s.dropCopies
 	s.group.Discovery.Cluster = s

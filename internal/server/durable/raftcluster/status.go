@@ -8,6 +8,7 @@ import (
 
 	"vermilion/internal/observe/infotext"
 	"vermilion/internal/protocol/layout"
+	"vermilion/internal/protocol/raftgroup"
 	"vermilion/internal/protocol/slottable"
 	"vermilion/internal/server/durable/raftbus"
 	"vermilion/internal/server/engine"
@@ -120,6 +121,10 @@ func (t *tenure) differences() (list []string) {
 	for id, c := range t.contacts {
 		if c.latest == nil || groups[id].Down {
 			continue
+		}
+		if c.latest.Format < raftgroup.MinWrittenFormat {
+			list = append(list, fmt.Sprintf("the shard '%s' lacks log format %d, and may misread the users; upgrade "+
+				"all its nodes", groups[id].Name, raftgroup.MinWrittenFormat))
 		}
 		if names := differingKeys(own, c.latest.Sums); len(names) != 0 {
 			list = append(list, fmt.Sprintf("the shard '%s' differs in %s", groups[id].Name, formatList(names)))

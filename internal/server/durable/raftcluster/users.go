@@ -112,27 +112,6 @@ func (t *tenure) shardsLacking(changes groupstate.Vector) (names []string) {
 	return names
 }
 
-// checkShardsForLimits implements groupstate.State.CheckShardsForLimits. A shard that has not reported may come back
-// with any version of the server.
-func (s *Shard) checkShardsForLimits() error {
-	t := s.tenure.Load()
-	if t == nil { // the group is not in a cluster yet
-		return nil
-	}
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	for id, g := range t.state.Load().Groups {
-		format := 0
-		if c := t.contacts[id]; c != nil && c.latest != nil {
-			format = c.latest.Format
-		}
-		if err := groupstate.CheckFormatForLimits("the shard '"+formatList([]string{g.Name})+"'", format); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 func describeLacking(shards []string) string {
 	return "a change of the users has not reached " + formatList(shards) + ", which is busy or cut off"
 }

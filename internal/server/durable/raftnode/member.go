@@ -67,7 +67,7 @@ func (m *member) start(hasData bool) error {
 	node, err := raftgroup.New(raftgroup.Config{
 		ID: m.identity.ID, Addresses: g.seeds, MayMove: g.mayMove, Copy: g.cfg.RaftCopy, ElectionTimeout: g.timeout,
 		SnapshotLogSize: g.cfg.RaftSnapshotLogSize, MinLogSlack: minLogSlack, MaxEntrySize: raftbus.MaxEntrySize,
-		MinFormat: raftgroup.MinFormat, MaxFormat: min(g.cfg.RaftMaxLogFormat, raftgroup.Format),
+		MinFormat: raftgroup.MinWrittenFormat, MaxFormat: min(g.cfg.RaftMaxLogFormat, raftgroup.Format),
 		Standbys: g.standbySeeds, Capacity: g.space.StripeCapacity(), OnRoundTrip: g.timings.addRoundTrip,
 		MayFound: m.identity.MayFound, HasData: hasData, UsersSum: g.Shared.InitialUsersSum(),
 		NewHistory: replication.NewID, MinPromise: minPromise(g.timeout),

@@ -22,9 +22,6 @@ func (g *Group) IsBehind() bool {
 	return g.engine.Conditions.Any(engine.NotLeader) && !(s.Readable && s.CaughtUp)
 }
 
-// Format implements groupstate.Node.
-func (h stateHost) Format() int { return h.Status().Format }
-
 // RefuseChange implements groupstate.Node.
 func (h stateHost) RefuseChange(s *engine.Session) string {
 	text := h.Refuse(s, engine.WritesData)
