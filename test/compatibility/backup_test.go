@@ -194,7 +194,7 @@ func writeStored(t *testing.T, dir string, n *deploytest.Node, prefix string) {
 // writeCrashedBackup writes a repository in which two timelines fork from the first, because the source has loaded the
 // same RDB file twice. Only version 0 of the format chooses between them.
 func writeCrashedBackup(t *testing.T, _ release, dir string) {
-	n := deploytest.StartNode(t, oracle.Ours(t))
+	n := deploytest.StartNode(t, oracle.Ours(t), loseUnsavedWrites)
 	kill := startBackup(t, n.Port, dir)
 	writeStored(t, dir, n, "first:")
 	n.Client(t).Must(t, "SAVE")

@@ -35,14 +35,31 @@ func writeConfiguration(t *testing.T, r release, dir string) {
 	createConfiguration(t, filepath.Join(dir, "redis.conf"), "aclfile users.acl\n")
 	must(t, os.WriteFile(filepath.Join(dir, "users.acl"), nil, 0o600))
 	c := startConfigured(t, dir, "redis.conf")
-	r.write(t, c, snapshotPart, settingsScript)
-	r.write(t, c, logPart, settingsScript)
+	r.write(t, c, snapshotPart, r.standaloneSettings()...)
+	r.write(t, c, logPart, r.standaloneSettings()...)
 	c.Must(t, "ACL", "SAVE")
 	c.Must(t, "CONFIG", "REWRITE")
 }
 
 func checkConfiguration(t *testing.T, r release, dir string) {
-	r.check(t, startConfigured(t, dir, "redis.conf"), settingsScript)
+	r.check(t, startConfigured(t, dir, "redis.conf"), r.standaloneSettings()...)
+}
+
+// writePassword writes an ACL file that refers to requirepass, instead of holding its hash.
+func writePassword(t *testing.T, _ release, dir string) {
+	createConfiguration(t, filepath.Join(dir, "redis.conf"), "aclfile users.acl\nrequirepass secret\n")
+	must(t, os.WriteFile(filepath.Join(dir, "users.acl"), nil, 0o600))
+	c := startConfigured(t, dir, "redis.conf")
+	c.Must(t, "AUTH", "secret")
+	c.Must(t, "ACL", "SAVE")
+	c.Must(t, "CONFIG", "REWRITE")
+	wantParts(t, read(t, filepath.Join(dir, "users.acl")), "requirepass")
+}
+
+func checkPassword(t *testing.T, _ release, dir string) {
+	c := startConfigured(t, dir, "redis.conf")
+	oracle.WantError(t, c, "WRONGPASS", "AUTH", "default", "other")
+	oracle.Want(t, c, "OK", "AUTH", "secret")
 }
 
 // writeParameters writes all names of all parameters.

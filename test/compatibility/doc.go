@@ -2,11 +2,12 @@
 // earlier version has stored.
 //
 // A directory in testdata is named after a commit, and holds fixtures that this commit or an earlier one has written.
-// They are zip archives, because a Raft log is mostly preallocated zeros. The scripts of the directory, data.txt and
-// settings.txt, say what the fixtures hold:
+// They are zip archives, because a Raft log is mostly preallocated zeros. The scripts of the directory, data.txt,
+// settings.txt and cache.txt, say what the fixtures hold:
 //
 //	SET {PART}key value        a command that the generator has sent
 //	GET {PART}key => value     a command that the tests send, and the texts in its reply
+//	ACL GETUSER a => ... on    the same for a reply that may gain fields, and only has to contain the texts
 //
 // A script runs twice: with "snapshot" in place of PART before the server writes a snapshot, and with "log" afterwards.
 // A fixture that has a log thus holds each type in both forms.
@@ -15,8 +16,8 @@
 //
 //	go test -C test ./compatibility -run TestFixtures -generate DIRECTORY
 //
-// A narrower -run writes only some fixtures; leave out deleted-parameters with -skip. VERMILION_SERVER and
-// VERMILION_TOOLS select the programs of another commit.
+// Add -skip '/(deleted-parameters|crashed-backup|raised-group)', because only old programs can write those. A narrower
+// -run writes only some fixtures. VERMILION_SERVER and VERMILION_TOOLS select the programs of another commit.
 //
 // A file in testdata never changes: if one fails to load, fix the program. The generator appends its checksum to
 // testdata/SHA256SUMS, and the tests fail if a file differs from that list, or if the list loses a line.

@@ -55,6 +55,7 @@ var fixtures = []fixture{
 	{"group-with-standbys", writeGroupWithStandbys, checkGroupWithStandbys},
 	{"durable-cluster", writeDurableCluster, checkDurableCluster},
 	{"configuration", writeConfiguration, checkConfiguration},
+	{"password", writePassword, checkPassword},
 	{"parameters", writeParameters, checkParameters},
 	{"cluster", writeCluster, checkCluster},
 	{"moved-slot", writeMovedSlot, checkMovedSlot},

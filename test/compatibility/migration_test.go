@@ -30,7 +30,8 @@ func moveSlot(t *testing.T, source, target *oracle.Client) {
 
 // writeMovedSlot writes both ends of a migration. The RDB file of the source still has the keys.
 func writeMovedSlot(t *testing.T, _ release, dir string) {
-	shards := deploytest.StartCluster(t, 0, "bind 127.0.0.1 "+recordedHost, "cluster-announce-ip "+recordedHost)
+	shards := deploytest.StartCluster(t, 0, "bind 127.0.0.1 "+recordedHost, "cluster-announce-ip "+recordedHost,
+		loseUnsavedWrites)
 	source, target := shards[0][0].Client(t), shards[1][0].Client(t)
 	setKeys(t, source, movedTag+"early:")
 	source.Must(t, "SAVE")
@@ -108,7 +109,7 @@ const checkpointFile = "checkpoint"
 func writeFeed(t *testing.T, r release, dir string) {
 	writeClusterBackup(false)(t, r, dir)
 	path := filepath.Join(dir, repositoryDir)
-	first := logPosition.FindString(runBackup(t, "log", path, "--key", movedTag+"early:0"))
+	first := logPosition.FindString(runBackup(t, "log", path, "--command", "set", "--key", movedTag+"early:0"))
 	var start struct {
 		Positions  []string
 		Checkpoint string

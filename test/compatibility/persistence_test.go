@@ -113,9 +113,11 @@ func checkSegment(t *testing.T, _ release, dir string) {
 	oracle.Want(t, c, "1 7", split(t, `FT.SEARCH texts '"word w7"' NOCONTENT`)...)
 }
 
+// writeAOF turns the save rules off, as do the other writers of an AOF. Otherwise the shutdown would add an RDB file
+// with the same data, which could hide a fault in loading the AOF.
 func writeAOF(preamble string) func(*testing.T, release, string) {
 	return func(t *testing.T, r release, dir string) {
-		c := startSource(t, r, dir, "--appendonly", "yes", "--aof-use-rdb-preamble", preamble)
+		c := startSource(t, r, dir, "--save", "", "--appendonly", "yes", "--aof-use-rdb-preamble", preamble)
 		c.Must(t, "BGREWRITEAOF")
 		oracle.Eventually(t, "the rewrite ends", func() bool { return c.Info(t, "aof_rewrite_in_progress") == "0" })
 		if status := c.Info(t, "aof_last_bgrewrite_status"); status != "ok" {
@@ -132,7 +134,7 @@ func checkAOF(t *testing.T, r release, dir string) {
 // writeJournal writes what a crash leaves of a server with save rules.
 func writeJournal(t *testing.T, r release, dir string) {
 	live := t.TempDir()
-	c := startSource(t, r, live, "--save", "3600 1")
+	c := startSource(t, r, live)
 	c.Must(t, "SAVE")
 	r.write(t, c, logPart, dataScript)
 	must(t, os.CopyFS(dir, os.DirFS(live)))
@@ -141,7 +143,7 @@ func writeJournal(t *testing.T, r release, dir string) {
 // writeCompactedJournal is writeJournal for a journal that has a base of its own.
 func writeCompactedJournal(t *testing.T, r release, dir string) {
 	live := t.TempDir()
-	c := startSource(t, r, live, "--save", "3600 1", "--journal", "no")
+	c := startSource(t, r, live, "--journal", "no")
 	send(t, c, "CONFIG SET journal yes")
 	oracle.Eventually(t, "the journal has a base", func() bool { return c.Info(t, "journal_active") == "1" })
 	r.write(t, c, logPart, dataScript)
@@ -151,14 +153,14 @@ func writeCompactedJournal(t *testing.T, r release, dir string) {
 // writeLaterAOF writes an RDB file, an AOF with more data, and the record that makes a server load that without being
 // configured to.
 func writeLaterAOF(t *testing.T, r release, dir string) {
-	c := startSource(t, r, dir, "--appendonly", "yes")
+	c := startSource(t, r, dir, "--save", "", "--appendonly", "yes")
 	c.Must(t, "SAVE")
 	r.write(t, c, logPart, dataScript)
 }
 
 // writeCompressionNote writes an AOF in which only a note among the commands says that compression is on.
 func writeCompressionNote(t *testing.T, _ release, dir string) {
-	c := start(t, dir, "--appendonly", "yes")
+	c := start(t, dir, "--save", "", "--appendonly", "yes")
 	send(t, c, "CONFIG SET value-compression yes")
 	send(t, c, "SET key value")
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"vermilion/internal/base/crc"
+	"vermilion/internal/protocol/raftgroup"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
 )
@@ -64,11 +65,12 @@ func loadNode(t *testing.T, g *grouptest.Group, dir string, i int) {
 }
 
 // checkNodes expects each node to have read its own files. One that cannot sets them aside and copies the leader's
-// data, which a client would not notice.
+// data, which a client would not notice. It also expects the group to have left any older format.
 func checkNodes(t *testing.T, g *grouptest.Group) {
 	g.AwaitSameDigest(t)
 	must(t, g.Verify())
 	for _, n := range g.Nodes {
+		oracle.AwaitPart(t, n, "raft_log_format:"+strconv.Itoa(raftgroup.Format), "INFO", "raft")
 		for _, pattern := range []string{"damaged-*", "evidence-*"} {
 			if found, err := filepath.Glob(filepath.Join(n.Dir, "raft", pattern)); err != nil || len(found) > 0 {
 				t.Errorf("%s has rejected its files: %v, %v", n, found, err)
@@ -82,9 +84,10 @@ func writeGroup(t *testing.T, r release, dir string) {
 	useRecordedHost(g)
 	_, err := g.Launch()
 	must(t, err)
-	r.write(t, g, snapshotPart, settingsScript, dataScript)
+	scripts := append(r.standaloneSettings(), dataScript)
+	r.write(t, g, snapshotPart, scripts...)
 	takeSnapshots(t, g)
-	r.write(t, g, logPart, settingsScript, dataScript)
+	r.write(t, g, logPart, scripts...)
 	g.Must(t, "SCRIPT", "LOAD", "return 1")
 	must(t, g.Verify()) // adds the records of a verification to the log
 	storeGroup(t, g, dir)
@@ -94,7 +97,7 @@ func checkGroup(t *testing.T, r release, dir string) {
 	g := grouptest.New(t, groupOptions)
 	loadGroup(t, g, dir)
 	g.AwaitHealthy(t)
-	r.check(t, g, settingsScript, dataScript)
+	r.check(t, g, append(r.standaloneSettings(), dataScript)...)
 	oracle.Want(t, g, "1", "EVALSHA", "e0e1f9fabfc9d4800c877a703b823ac0578ff8db", "0")
 	oracle.Want(t, g, "OK", "SET", "new", "value")
 	checkNodes(t, g)

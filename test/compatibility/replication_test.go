@@ -21,6 +21,9 @@ const (
 	crashRecord = "dump.rdb.replicas"
 )
 
+// loseUnsavedWrites configures a server to have no journal, so that a kill takes it back to its RDB file.
+const loseUnsavedWrites = `save ""`
+
 // manyKeys is the number of keys that setKeys writes.
 const manyKeys = 100
 
@@ -48,7 +51,7 @@ func awaitLink(t *testing.T, replica *oracle.Client) {
 
 // writeCrashedMaster writes a master whose RDB file has one key, and a replica that has received many more.
 func writeCrashedMaster(t *testing.T, _ release, dir string) {
-	shard := deploytest.StartShard(t, 1)
+	shard := deploytest.StartShard(t, 1, loseUnsavedWrites)
 	master := shard[0].Client(t)
 	oracle.Eventually(t, "the master has recorded its replica", func() bool {
 		text, _ := os.ReadFile(filepath.Join(shard[0].Dir, crashRecord)) // it does not exist at first
@@ -67,8 +70,7 @@ func checkCrashedMaster(t *testing.T, _ release, dir string) {
 	passOffAsOriginal(t, filepath.Join(dir, masterDir))
 	// In the strict mode, a master yields even without Sentinels, and for as long as the test takes.
 	master := start(t, filepath.Join(dir, masterDir), "--repl-rollback-protection", "strict")
-	// Without persistence, a replica would not trust its file.
-	replica := startReplica(t, filepath.Join(dir, replicaDir), master, "--save", "3600 1")
+	replica := startReplica(t, filepath.Join(dir, replicaDir), master)
 	var state string
 	oracle.Eventually(t, "the master has decided", func() bool {
 		state = master.Info(t, "repl_rollback_state")

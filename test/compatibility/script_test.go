@@ -1,6 +1,7 @@
 package compatibility
 
 import (
+	"os"
 	"strings"
 	"testing"
 
@@ -12,10 +13,19 @@ import (
 const (
 	dataScript     = "data.txt"
 	settingsScript = "settings.txt"
+	cacheScript    = "cache.txt" // settings that a cluster refuses
 
 	snapshotPart = "snapshot"
 	logPart      = "log"
 )
+
+// standaloneSettings returns the scripts with the settings of a server or group that is not a part of a cluster.
+func (r release) standaloneSettings() []string {
+	if _, err := os.Stat(r.file(cacheScript)); err != nil {
+		return []string{settingsScript}
+	}
+	return []string{settingsScript, cacheScript}
+}
 
 // A target is a connection to a server, or a Raft group.
 type target interface {
@@ -29,7 +39,9 @@ type query struct{ line, reply string }
 // check sends the query. The fixtures of some releases have an empty text in place of a null.
 func (q query) check(t *testing.T, to target) {
 	t.Helper()
-	if got := send(t, to, q.line); got != q.reply && strings.ReplaceAll(got, oracle.Null, "") != q.reply {
+	if part, isPart := strings.CutPrefix(q.reply, "... "); isPart {
+		oracle.WantPart(t, to, part, split(t, q.line)...)
+	} else if got := send(t, to, q.line); got != q.reply && strings.ReplaceAll(got, oracle.Null, "") != q.reply {
 		t.Errorf("%s: got %q, want %q", q.line, got, q.reply)
 	}
 }

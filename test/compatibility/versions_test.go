@@ -17,7 +17,7 @@ import (
 // These tests give the number of the next version to what this one could otherwise read.
 
 const (
-	latest  = release("e82c99bd")
+	latest  = release("f5128af3")
 	refusal = "written by a newer Vermilion"
 )
 
