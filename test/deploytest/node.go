@@ -72,7 +72,7 @@ func (n *Node) Start(t testing.TB, args ...string) {
 }
 
 // Upgrade ends the node with SIGTERM, and starts another program on its files, as Start does.
-func (n *Node) Upgrade(t testing.TB, to oracle.Binary, args ...string) {
+func (n *Node) Upgrade(t testing.TB, to oracle.Binary) {
 	t.Helper()
 	err := n.process.Stop()
 	n.process = nil
@@ -81,7 +81,7 @@ func (n *Node) Upgrade(t testing.TB, to oracle.Binary, args ...string) {
 	}
 	to.Args = n.bin.Args
 	n.bin = to
-	n.Start(t, args...)
+	n.Start(t)
 }
 
 // Kill ends the node with SIGKILL, unless it is down. The test fails if the node had crashed.

@@ -91,7 +91,7 @@ func TestBackup(t *testing.T) {
 			count := w.acknowledged.Load()
 			position := b.mark(t, "previous-server")
 
-			source.Upgrade(t, oracle.Ours(t), "--save", defaultSave)
+			source.Upgrade(t, oracle.Ours(t))
 			b.awaitOnline(t)
 			w.finish(t)
 			b.mark(t, "new-server")

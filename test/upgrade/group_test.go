@@ -11,11 +11,22 @@ func groupOptions(t *testing.T) grouptest.Options {
 	t.Helper()
 	return grouptest.Options{
 		Binary: previousServer(t), Password: password, ElectionTimeout: grouptest.SteadyTimeout,
-		Args: []string{"--save", defaultSave, "--raft-join-token", "the-join-token-of-the-upgrade-test"},
+		Args: []string{"--raft-join-token", "the-join-token-of-the-upgrade-test"},
 	}
 }
 
-// upgradeGroups upgrades one node at a time under a writer, and the leader of each group last.
+// upgradeGroup upgrades one node at a time, and the leader last. It calls check after each.
+func upgradeGroup(t *testing.T, g *grouptest.Group, check func()) {
+	t.Helper()
+	leader := g.AwaitHealthy(t)
+	for _, n := range append(g.Others(leader), leader) {
+		n.Upgrade(t, oracle.Ours(t))
+		g.AwaitHealthy(t)
+		check()
+	}
+}
+
+// upgradeGroups upgrades one group after the other under a writer.
 func upgradeGroups(t *testing.T, groups ...*grouptest.Group) {
 	t.Helper()
 	var addresses []string
@@ -26,12 +37,7 @@ func upgradeGroups(t *testing.T, groups ...*grouptest.Group) {
 	}
 	w := startWriter(t, addresses...)
 	for _, g := range groups {
-		leader := g.AwaitHealthy(t)
-		for _, n := range append(g.Others(leader), leader) {
-			n.Upgrade(t, oracle.Ours(t))
-			g.AwaitHealthy(t)
-			w.awaitProgress(t)
-		}
+		upgradeGroup(t, g, func() { w.awaitProgress(t) })
 	}
 	w.finish(t)
 	for _, g := range groups {
@@ -41,38 +47,30 @@ func upgradeGroups(t *testing.T, groups ...*grouptest.Group) {
 
 func TestGroup(t *testing.T) { upgradeGroups(t, grouptest.Start(t, groupOptions(t))) }
 
-// A group accepts no standby while a node of the previous release could misread its membership.
-func TestStandbyAfterUpgrade(t *testing.T) {
-	g := grouptest.Start(t, groupOptions(t))
-	voters := g.Nodes
-	standby := g.Prepare(t)
-	standby.Start(t)
-	g.Nodes = voters
-	t.Cleanup(func() { standby.Kill(t) })
-	add := []string{"RAFT", "ADD", standby.Entry, "STANDBY"}
-	g.Must(t, "SET", "k", "v")
-
-	for _, n := range voters[:2] {
-		n.Upgrade(t, oracle.Ours(t))
-		g.AwaitHealthy(t)
+// The previous release can keep a group in a format that this one does not write.
+func TestGroupInLogFormat4(t *testing.T) {
+	options := groupOptions(t)
+	options.Args = append(options.Args, "--raft-max-log-format", "4")
+	g := grouptest.Start(t, options)
+	oracle.WantPart(t, g, "raft_log_format:4", "INFO", "raft")
+	upgradeGroups(t, g)
+	for _, n := range g.Nodes {
+		oracle.WantPart(t, n, "raft_log_format:5", "INFO", "raft")
 	}
-	oracle.Eventually(t, "an upgraded leader refuses the standby", func() bool {
-		g.Transfer(t, voters[0])
-		reply, err := voters[0].Do(add...)
-		if err == nil && !reply.IsError() {
-			t.Fatal("the group has accepted a standby")
-		}
-		return reply.IsErrorWith("upgrade all nodes")
-	})
+}
 
-	voters[2].Upgrade(t, oracle.Ours(t))
-	oracle.Eventually(t, "the group accepts the standby", func() bool {
-		reply, err := g.Do(add...)
-		return err == nil && (!reply.IsError() || reply.IsErrorWith("belongs to the group already"))
-	})
-	standby.Standby, g.Nodes = true, append(g.Nodes, standby)
-	standby.Upgrade(t, oracle.Ours(t))
-	g.AwaitSameDigest(t)
+// A shard reports another one that could misread the users that it passes on.
+func TestDurableClusterInLogFormat4(t *testing.T) {
+	options := groupOptions(t)
+	options.Args = append(options.Args, "--raft-max-log-format", "4")
+	cluster := grouptest.StartCluster(t, 2, options)
+	first, second := cluster.Shards[0], cluster.Shards[1]
+	upgradeGroup(t, first, func() {})
+	oracle.AwaitPart(t, first, "'"+second.Name()+"' lacks log format 5", "RAFT", "STATUS")
+	upgradeGroup(t, second, func() {})
+	cluster.AwaitSettled(t)
+	first.Must(t, "ACL", "SETUSER", "limited", "max-connections=2")
+	oracle.AwaitPart(t, second, "max-connections=2", "ACL", "LIST")
 }
 
 func TestDurableCluster(t *testing.T) {

@@ -9,15 +9,10 @@ import (
 	"vermilion/test/oracle"
 )
 
-// defaultSave is the default of the parameter save, which the harness would otherwise turn off.
-const defaultSave = "3600 1 300 100 60 10000"
-
 func startPrevious(t *testing.T, config ...string) *deploytest.Node {
 	t.Helper()
 	config = append([]string{"requirepass " + password, "masterauth " + password}, config...)
-	n := deploytest.StartNode(t, previousServer(t), config...)
-	n.Client(t).Must(t, "CONFIG", "SET", "save", defaultSave)
-	return n
+	return deploytest.StartNode(t, previousServer(t), config...)
 }
 
 // startShard starts a master and two replicas, of which one has an append-only file.
@@ -41,7 +36,7 @@ func addresses(nodes []*deploytest.Node) (list []string) {
 func upgradeReplicas(t *testing.T, w *writer, shard deploytest.Shard, replicas ...*deploytest.Node) {
 	t.Helper()
 	for _, n := range replicas {
-		n.Upgrade(t, oracle.Ours(t), "--save", defaultSave)
+		n.Upgrade(t, oracle.Ours(t))
 		if shard.AwaitMaster(t) == n {
 			t.Fatalf("the replica %s has become the master", n.Addr)
 		}
