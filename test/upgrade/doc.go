@@ -3,5 +3,5 @@
 // step, and find all acknowledged writes at the end.
 //
 // The file previous-release names the commit to start from. Its programs are built from the repository's history, and
-// kept in the user's cache directory. Without that history, the tests are skipped.
+// kept in the user's cache directory. A source tree without that history lacks them, as it may lack any program.
 package upgrade

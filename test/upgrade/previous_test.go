@@ -28,9 +28,10 @@ func previousServer(t *testing.T) oracle.Binary {
 
 func previousProgram(t *testing.T, name string) string {
 	t.Helper()
+	oracletest.Program(t, "git")
 	dir, err := previousPrograms()
-	if errors.Is(err, errNoHistory) && os.Getenv(oracletest.RequireReferencesVariable) == "" {
-		t.Skip(oracletest.NotComparedPrefix + err.Error())
+	if errors.Is(err, errNoHistory) {
+		oracletest.Missing(t, "%v", err)
 	}
 	if err != nil {
 		t.Fatal("can't build ", err)
