@@ -5,11 +5,9 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,7 +20,6 @@ const shownEvents, shownLogLines = 100, 60
 // A transcript records the events of a world and the logs of its nodes, in the order of their time.
 type transcript struct {
 	title string
-	beats atomic.Int64 // counts the simulated time that has passed; see watch
 
 	mu      sync.Mutex
 	began   time.Time
@@ -35,25 +32,11 @@ type entry struct {
 	text string
 }
 
-// start starts the transcript's clock, and returns the function that stops it. It must be called inside the bubble.
-func (tr *transcript) start() (stop func()) {
+// start starts the transcript's clock. It must be called inside the bubble.
+func (tr *transcript) start() {
 	tr.mu.Lock()
+	defer tr.mu.Unlock()
 	tr.began = time.Now()
-	tr.mu.Unlock()
-	stopped := make(chan struct{})
-	go func() {
-		beat := time.NewTicker(10 * time.Millisecond)
-		defer beat.Stop()
-		for {
-			select {
-			case <-beat.C:
-				tr.beats.Add(1)
-			case <-stopped:
-				return
-			}
-		}
-	}()
-	return func() { close(stopped) }
 }
 
 func (tr *transcript) add(node, text string) {
@@ -137,6 +120,9 @@ func (tr *transcript) report(t *testing.T) {
 	}
 }
 
+// print shows the end of the transcript when the test process is about to end.
+func (tr *transcript) print() { fmt.Fprint(os.Stderr, tr.format(shownEvents, shownLogLines)) }
+
 // running holds the transcripts of the worlds that have not ended, as keys.
 var running sync.Map
 
@@ -144,38 +130,9 @@ var running sync.Map
 func init() {
 	crash.SetReporter(func(p *crash.Panic) {
 		for tr := range running.Range {
-			fmt.Fprint(os.Stderr, tr.(*transcript).format(shownEvents, shownLogLines))
+			tr.(*transcript).print()
 		}
 		fmt.Fprintf(os.Stderr, "panic: %v\n\n%s", p.Reason, p.Stack)
 		os.Exit(2)
 	})
-}
-
-// stopLimit is the real time for which the simulated clock may remain stopped, as during a long computation.
-const stopLimit = 3 * time.Minute
-
-// watch ends the test process if the clock of a world stops, until the result is called. It must be called outside the
-// bubble.
-func watch(tr *transcript) (stop func()) {
-	running.Store(tr, nil)
-	stopped := make(chan struct{})
-	go func() {
-		for last, moved := int64(0), time.Now(); time.Since(moved) < stopLimit; {
-			select {
-			case <-time.After(time.Second):
-			case <-stopped:
-				return
-			}
-			if beats := tr.beats.Load(); beats != last {
-				last, moved = beats, time.Now()
-			}
-		}
-		fmt.Fprint(os.Stderr, tr.format(shownEvents, shownLogLines))
-		debug.SetTraceback("all")
-		panic("the simulated clock has stopped: look for a goroutine that is running or waits for a sync.Mutex")
-	}()
-	return func() {
-		close(stopped)
-		running.Delete(tr)
-	}
 }

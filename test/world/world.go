@@ -7,15 +7,14 @@ import (
 	"net"
 	"runtime/debug"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"vermilion/internal/base/simtime"
 	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/simnet"
+	"vermilion/internal/testutil/testclock"
 	"vermilion/test/oracle"
 )
 
@@ -64,27 +63,18 @@ func Run(t *testing.T, story Story) {
 func RunSeed(t *testing.T, seed uint64, story Story) {
 	t.Helper()
 	transcript := &transcript{title: fmt.Sprintf("%s with seed %d", t.Name(), seed)}
-	defer watch(transcript)()
-	defer ignoreBlockedGoroutines()
-	synctest.Test(t, func(t *testing.T) {
+	running.Store(transcript, nil)
+	defer running.Delete(transcript)
+	testclock.Simulate(t, transcript.print, func(t *testing.T) {
 		w := &World{Rand: rand.New(rand.NewPCG(seed, 1)), t: t, network: simnet.New(seed), transcript: transcript}
 		w.distances = map[[2]*Node]time.Duration{}
 		w.schedules = rand.New(rand.NewPCG(seed, 2))
 		w.points = points{pauses: map[simtime.Point]time.Duration{}, raced: map[simtime.Point]bool{}}
 		w.clients = w.network.NewHost("client").NewProcess()
 		t.Cleanup(w.end)
-		t.Cleanup(transcript.start())
+		transcript.start()
 		story(t, w)
 	})
-}
-
-// ignoreBlockedGoroutines recovers from synctest's complaint about goroutines that outlive the story. A server that
-// exits after a fatal error leaves some behind, because only a real process can end with its locks held.
-func ignoreBlockedGoroutines() {
-	reason := recover()
-	if reason != nil && !strings.Contains(fmt.Sprint(reason), "main bubble goroutine has exited") {
-		panic(reason)
-	}
 }
 
 // end reports a failure, and frees the resources of all servers.

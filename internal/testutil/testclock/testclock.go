@@ -3,6 +3,8 @@
 // A server on the real clock has timeouts that a busy machine can reach. So the test runner takes each package twice.
 // First it runs many packages at once, and their tests skip themselves when they call [Real]. At the end it runs those
 // tests, one package at a time. A plain "go test" runs all tests.
+//
+// [Simulate] runs a test on the simulated clock, for the harnesses that simulate a network too.
 package testclock
 
 import (
@@ -24,8 +26,11 @@ const (
 // NeedsReal is the message with which [Real] skips a test.
 const NeedsReal = "needs the real clock"
 
+// NeedsSimulated is the message with which a harness skips a simulated test, in a process that runs only the others.
+const NeedsSimulated = "needs the simulated clock"
+
 // Real declares that a test needs the real clock. The harnesses call it before they start a server or a program, so a
-// test calls it only if it waits for real timers without them. Only the test's own goroutine may call it.
+// test must call it only if it waits for real timers without them. Only the test's own goroutine may call it.
 func Real(tb testing.TB) {
 	tb.Helper()
 	if os.Getenv(Variable) == SimulatedOnly {
