@@ -3,6 +3,7 @@ package world_test
 import (
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -232,5 +233,17 @@ func TestReplicationLinkStaysUp(t *testing.T) {
 		if count := master.Info("sync_partial_ok"); count != "1" {
 			t.Errorf("the replica has reconnected %s times, want once", count)
 		}
+	})
+}
+
+// Otherwise, every limit that follows from maxmemory would depend on the stories that have run before.
+func TestUsedMemoryLeavesOutTheTestsHeap(t *testing.T) {
+	world.Run(t, func(t *testing.T, w *world.World) {
+		ballast := make([]byte, 64<<20)
+		used, err := strconv.Atoi(w.Start("a").Info("used_memory"))
+		if err != nil || used > len(ballast)/16 {
+			t.Errorf("an empty server uses %d bytes (%v)", used, err)
+		}
+		runtime.KeepAlive(ballast)
 	})
 }
