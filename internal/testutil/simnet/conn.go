@@ -63,7 +63,7 @@ func (s *stream) send(next segment) {
 
 // schedule sets the time at which a segment arrives, which is never before the earlier segments.
 func (s *stream) schedule(next *segment) {
-	due := time.Now().Add(s.network.delay(s.route))
+	due := s.network.arrival(s)
 	if due.Before(s.lastDue) {
 		due = s.lastDue
 	}

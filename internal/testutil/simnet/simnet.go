@@ -30,12 +30,16 @@ const DefaultDelay = 100 * time.Microsecond
 // A Network is a set of hosts and the links between them. Any goroutine may use it and its parts.
 type Network struct {
 	mu    sync.Mutex // guards everything in the network; never held while waiting
-	rng   *rand.Rand
+	rng   *rand.Rand // for the jitter; nil in a network from NewOrdered
 	hosts map[netip.Addr]*Host
 	names map[string]*Host
 	links map[route]Link // only those that differ from the default
 	conns map[*conn]struct{}
 	last  netip.Addr // the address that was assigned last
+
+	// Without jitter: the stream of the latest write, and when that write arrives.
+	lastStream *stream
+	lastDue    time.Time
 }
 
 // A route is one direction between two hosts.
@@ -58,8 +62,17 @@ type Link struct {
 
 // New returns a network without hosts. Its jitter derives from seed.
 func New(seed uint64) *Network {
+	n := NewOrdered()
+	n.rng = rand.New(rand.NewPCG(seed, 0))
+	return n
+}
+
+// NewOrdered returns a network without hosts or jitter, on which writes arrive in their order even across connections,
+// as inside one machine. They arrive at different instants, so a server has dealt with one before it sees the next.
+// Only consecutive writes to one connection may arrive together.
+func NewOrdered() *Network {
 	return &Network{
-		rng: rand.New(rand.NewPCG(seed, 0)), last: netip.AddrFrom4([4]byte{10, 0, 0, 0}),
+		last:  netip.AddrFrom4([4]byte{10, 0, 0, 0}),
 		hosts: map[netip.Addr]*Host{}, names: map[string]*Host{}, links: map[route]Link{}, conns: map[*conn]struct{}{},
 	}
 }
@@ -115,7 +128,26 @@ func (n *Network) isOpen(r route) bool { return !n.links[r].Blocked && !r.to.off
 
 // delay returns the time that the next packet takes on a route.
 func (n *Network) delay(r route) time.Duration {
-	return n.links[r].Delay + DefaultDelay + time.Duration(n.rng.Int64N(int64(DefaultDelay)))
+	delay := n.links[r].Delay + DefaultDelay
+	if n.rng != nil {
+		delay += time.Duration(n.rng.Int64N(int64(DefaultDelay)))
+	}
+	return delay
+}
+
+// arrival returns when a packet arrives that is sent on a stream now.
+func (n *Network) arrival(s *stream) time.Time {
+	due := time.Now().Add(n.delay(s.route))
+	if n.rng != nil {
+		return due
+	}
+	if s != n.lastStream {
+		n.lastStream, n.lastDue = s, n.lastDue.Add(time.Nanosecond)
+	}
+	if due.After(n.lastDue) {
+		n.lastDue = due
+	}
+	return n.lastDue
 }
 
 // A Host is a machine.

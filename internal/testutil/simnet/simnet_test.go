@@ -257,3 +257,44 @@ func TestHalfClose(t *testing.T) {
 		}
 	})
 }
+
+func TestOrderAcrossConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		process := NewOrdered().NewHost("a").NewProcess()
+		defer process.End()
+		listener, err := process.Listen(net.ListenConfig{}, "tcp", ":80")
+		if err != nil {
+			t.Fatal(err)
+		}
+		var clients []net.Conn
+		arrivals := make(chan int)
+		for i := range 20 {
+			client, err := dial(process, "a:80")
+			if err != nil {
+				t.Fatal(err)
+			}
+			clients = append(clients, client)
+			server, err := listener.Accept()
+			if err != nil {
+				t.Fatal(err)
+			}
+			go func() {
+				if _, err := server.Read(make([]byte, 1)); err != nil {
+					t.Error(err)
+				}
+				arrivals <- i
+			}()
+		}
+		order := rand.Perm(len(clients))
+		for _, i := range order {
+			if _, err := io.WriteString(clients[i], "x"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, want := range order {
+			if got := <-arrivals; got != want {
+				t.Errorf("the write to connection %d arrived in place of that to %d", got, want)
+			}
+		}
+	})
+}
