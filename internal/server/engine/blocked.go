@@ -60,6 +60,9 @@ type Blocked struct {
 	Done      atomic.Bool
 	heapIndex int // index in Loop.timeouts, or -1; owned by the session's loop
 
+	hasRun bool   // only the reply is outstanding; see DeferredReply
+	pushes []byte // if hasRun, what the command has pushed to its own session, which must follow the reply
+
 	// The outcome, for statistics.
 	durationNs int64 // time to serve the command, in ns
 	failed     bool
@@ -320,6 +323,9 @@ func (s *Session) Unblock(b *Blocked, reply []byte) {
 	b.end()
 	if len(reply) != 0 {
 		s.Push(reply)
+	}
+	if len(b.pushes) != 0 {
+		s.Push(b.pushes)
 	}
 	s.CountMemory()
 	s.Conn.ResumeRead()

@@ -111,9 +111,12 @@ func (l *Loop) blockOnDeferredReply(s *Session, c *command.Ctx, row *cmdtable.Ro
 	if d == nil || !c.MayBlock() || s.Blocked != nil {
 		return
 	}
+	if row != ExecRow { // messages from BeforeReply are no part of the reply, so CLIENT REPLY must not discard them
+		start = max(start, l.ReplyMark)
+	}
 	took := max(l.Clock.Now()-l.Clock.Began, 0)
 	reply, answer := s.extractReply(c, start), s.AwaitReply(c)
-	s.Blocked.durationNs = took
+	s.Blocked.durationNs, s.Blocked.hasRun = took, true
 	if took >= l.Clock.slowThreshold {
 		l.recordSlow(s, row, c.Args, 1, took)
 	}

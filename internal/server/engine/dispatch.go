@@ -151,7 +151,11 @@ func (s *Session) AfterCommand(c *command.Ctx) {
 // appendPendingPush appends, after the command's reply, any push messages that the command sent to its own session.
 func (s *Session) appendPendingPush(c *command.Ctx) {
 	if l := s.Loop; len(l.PendingPush) != 0 {
-		c.Buf = append(c.Buf, l.PendingPush...)
+		if b := s.Blocked; b != nil && b.hasRun {
+			b.pushes = append(b.pushes, l.PendingPush...)
+		} else {
+			c.Buf = append(c.Buf, l.PendingPush...)
+		}
 		l.PendingPush = l.PendingPush[:0]
 	}
 }
