@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"vermilion/internal/config"
+	"vermilion/internal/testutil/testclock"
 )
 
 // TestMain runs this test binary as a server if its first argument requests that.
@@ -38,6 +39,7 @@ func run(t *testing.T, args ...string) outcome {
 
 func command(t *testing.T, args ...string) *exec.Cmd {
 	t.Helper()
+	testclock.Real(t)
 	exe, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)

@@ -11,11 +11,13 @@ import (
 	"vermilion/internal/base/network"
 	"vermilion/internal/config"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/testutil/testclock"
 )
 
 // serve listens on a new address, returns it, and passes the first connection to the function.
 func serve(t *testing.T, with func(conn net.Conn)) (address string) {
 	t.Helper()
+	testclock.Real(t)
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -16,11 +16,13 @@ import (
 	"vermilion/internal/net/resp"
 	"vermilion/internal/protocol/sentinel"
 	"vermilion/internal/server"
+	"vermilion/internal/testutil/testclock"
 )
 
 // start runs a Sentinel in this process.
 func start(t *testing.T, text string) *Sentinel {
 	t.Helper()
+	testclock.Real(t)
 	path := filepath.Join(t.TempDir(), "sentinel.conf")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		t.Fatal(err)

@@ -9,11 +9,13 @@ import (
 	"time"
 
 	"vermilion/internal/net/netpoll"
+	"vermilion/internal/testutil/testclock"
 )
 
 // socketPair returns both ends of a TCP connection.
 func socketPair(t *testing.T) (client, server net.Conn) {
 	t.Helper()
+	testclock.Real(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

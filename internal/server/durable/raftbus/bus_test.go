@@ -21,6 +21,7 @@ import (
 	"vermilion/internal/protocol/raftgroup"
 	"vermilion/internal/server/durable/nodeauth"
 	"vermilion/internal/server/listen"
+	"vermilion/internal/testutil/testclock"
 )
 
 // testNode is the Host and the Network of a Bus on the loopback interface.
@@ -56,6 +57,7 @@ func (n *testNode) Dial(_ context.Context, to listen.Target) (net.Conn, error) {
 }
 
 func startNode(t *testing.T, id uint64, password string) *testNode {
+	testclock.Real(t)
 	n := &testNode{received: make(chan raftgroup.Message, 10), lost: make(chan uint64, 10)}
 	n.status.Store(new(raftgroup.Status))
 	n.password.Store(&password)
