@@ -8,10 +8,12 @@ import (
 
 	"vermilion/internal/config"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // A released embedded server leaves no goroutines behind, whatever it was doing.
 func TestReleaseLeavesNothing(t *testing.T) {
+	testclock.Real(t) // it counts the goroutines of a server as users run it
 	before := runtime.NumGoroutine()
 	for _, appendonly := range []bool{false, true} {
 		for _, order := range []string{"ping", "backup start"} {
@@ -32,7 +34,9 @@ func TestReleaseLeavesNothing(t *testing.T) {
 
 // Release may be called more than once; the test's cleanup calls it again.
 func TestReleaseTwice(t *testing.T) {
-	ts := servertest.Start(t, 1)
-	ts.Stop()
-	ts.Release()
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 1)
+		ts.Stop()
+		ts.Release()
+	})
 }

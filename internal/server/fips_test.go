@@ -29,10 +29,10 @@ func TestFIPSOnlyMode(t *testing.T) {
 		}
 		return
 	}
-	t.Run("scripts", testScriptNames)
-	t.Run("digest", testDigest)
-	t.Run("legacy key", testLegacyKey)
-	t.Run("group", testGroupLogin)
+	t.Run("scripts", func(t *testing.T) { servertest.Run(t, testScriptNames) })
+	t.Run("digest", func(t *testing.T) { servertest.Run(t, testDigest) })
+	t.Run("legacy key", func(t *testing.T) { servertest.Run(t, testLegacyKey) })
+	t.Run("group", func(t *testing.T) { servertest.Run(t, testGroupLogin) })
 }
 
 func testScriptNames(t *testing.T) {

@@ -43,53 +43,57 @@ func TestFreedMemoryIsBounded(t *testing.T) {
 		{"evict", 1_000_000, leave},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			s := servertest.Start(t, 2, servertest.PauseCron)
-			c, w := s.Dial(), s.Space.NewWorker()
-			maxmemory := s.UsedMemory() + capacity
-			c.Want("CONFIG SET maxmemory-policy allkeys-random maxmemory-eviction-tenacity 100 maxmemory "+
-				strconv.FormatInt(maxmemory, 10), "OK")
-			value := strings.Repeat("v", tt.size)
-			bound := capacity + s.Limit().Allowance(memory.FreePages) + overhead + int64(tt.size)
-			for stripe := range 4 {
-				keys := keysInStripe(s.Space, stripe, perStripe/tt.size)
-				for _, key := range keys {
-					if got := servertest.Flat(c.Do("SET", key, value)); got != "+OK" {
-						t.Fatalf("SET: got %s", got)
+			servertest.Run(t, func(t *testing.T) {
+				s := servertest.Start(t, 2, servertest.PauseCron)
+				c, w := s.Dial(), s.Space.NewWorker()
+				maxmemory := s.UsedMemory() + capacity
+				c.Want("CONFIG SET maxmemory-policy allkeys-random maxmemory-eviction-tenacity 100 maxmemory "+
+					strconv.FormatInt(maxmemory, 10), "OK")
+				value := strings.Repeat("v", tt.size)
+				bound := capacity + s.Limit().Allowance(memory.FreePages) + overhead + int64(tt.size)
+				for stripe := range 4 {
+					keys := keysInStripe(s.Space, stripe, perStripe/tt.size)
+					for _, key := range keys {
+						if got := servertest.Flat(c.Do("SET", key, value)); got != "+OK" {
+							t.Fatalf("SET: got %s", got)
+						}
+					}
+					var mapped int64
+					w.Exclusively(func() { mapped = s.Space.MappedMemory(w) })
+					if mapped > bound {
+						t.Fatalf("after stripe %d, the arenas hold %d bytes, want at most %d", stripe, mapped, bound)
+					}
+					for _, key := range keys {
+						tt.remove(c, key)
 					}
 				}
-				var mapped int64
-				w.Exclusively(func() { mapped = s.Space.MappedMemory(w) })
-				if mapped > bound {
-					t.Fatalf("after stripe %d, the arenas hold %d bytes, want at most %d", stripe, mapped, bound)
-				}
-				for _, key := range keys {
-					tt.remove(c, key)
-				}
-			}
+			})
 		})
 	}
 }
 
 // TestIncompleteCommandsEvictNothing checks that announcing a large argument costs a full cache no key.
 func TestIncompleteCommandsEvictNothing(t *testing.T) {
-	const size = 1 << 20
-	s := servertest.Start(t, 1, servertest.PauseCron)
-	c := s.Dial()
-	maxmemory := s.UsedMemory() + 12*size
-	c.Want("CONFIG SET maxmemory-policy allkeys-random maxmemory-eviction-tenacity 100 maxmemory "+
-		strconv.FormatInt(maxmemory, 10), "OK")
-	for i := range 12 {
-		c.Want("SETRANGE "+strconv.Itoa(i)+" 1048575 v", "1048576")
-	}
-	keys := c.Line("DBSIZE").Int
-	for range 6 {
-		// The reply to PING is sent after the server has seen the rest of the input.
-		sender := s.Dial()
-		const input = "PING\r\n*4\r\n$4\r\nHSET\r\n$1\r\nk\r\n$1\r\nf\r\n$1048576\r\n"
-		if _, err := io.WriteString(sender.Conn, input); err != nil {
-			t.Fatal(err)
+	servertest.Run(t, func(t *testing.T) {
+		const size = 1 << 20
+		s := servertest.Start(t, 1, servertest.PauseCron)
+		c := s.Dial()
+		maxmemory := s.UsedMemory() + 12*size
+		c.Want("CONFIG SET maxmemory-policy allkeys-random maxmemory-eviction-tenacity 100 maxmemory "+
+			strconv.FormatInt(maxmemory, 10), "OK")
+		for i := range 12 {
+			c.Want("SETRANGE "+strconv.Itoa(i)+" 1048575 v", "1048576")
 		}
-		sender.Receive()
-	}
-	c.Want("DBSIZE", strconv.FormatInt(keys, 10))
+		keys := c.Line("DBSIZE").Int
+		for range 6 {
+			// The reply to PING is sent after the server has seen the rest of the input.
+			sender := s.Dial()
+			const input = "PING\r\n*4\r\n$4\r\nHSET\r\n$1\r\nk\r\n$1\r\nf\r\n$1048576\r\n"
+			if _, err := io.WriteString(sender.Conn, input); err != nil {
+				t.Fatal(err)
+			}
+			sender.Receive()
+		}
+		c.Want("DBSIZE", strconv.FormatInt(keys, 10))
+	})
 }

@@ -58,49 +58,61 @@ func (s *stagedMotto) Commit() { s.live.text.Store(s.String()) }
 // synchronization, and the transfer of a Raft snapshot.
 func TestSectionTravelsWithTheDataset(t *testing.T) {
 	const text = "your data is safe here"
-	var original motto
-	port := servertest.FreePort(t)
-	source := servertest.StartConfigured(t, 1, func(cfg *config.Config) {
-		cfg.Port, cfg.ReplDisklessSyncDelay = port, 0
-	}, original.register)
-	original.text.Store(text)
-	source.Dial().Want("save", "OK")
-	copyFile := func(srv *server.Server) {
-		data, err := os.ReadFile(filepath.Join(source.Cfg.Dir(), "dump.rdb"))
-		if err == nil {
-			err = os.WriteFile(filepath.Join(srv.Cfg.Dir(), "dump.rdb"), data, 0o600)
-		}
-		if err != nil {
-			t.Fatal(err)
+	startSource := func(t *testing.T) *servertest.Server {
+		var original motto
+		source := servertest.StartConfigured(t, 1, func(cfg *config.Config) {
+			cfg.ReplDisklessSyncDelay = 0
+		}, original.register)
+		original.text.Store(text)
+		source.Dial().Want("save", "OK")
+		return source
+	}
+	savedFile := func(t *testing.T) (copyFile func(*server.Server)) {
+		source := startSource(t)
+		return func(srv *server.Server) {
+			data, err := os.ReadFile(filepath.Join(source.Cfg.Dir(), "dump.rdb"))
+			if err == nil {
+				err = os.WriteFile(filepath.Join(srv.Cfg.Dir(), "dump.rdb"), data, 0o600)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
 		}
 	}
 
 	t.Run("restart", func(t *testing.T) {
-		var m motto
-		servertest.Start(t, 1, m.register, copyFile)
-		if m.String() != text {
-			t.Errorf("got %q, want %q", m.String(), text)
-		}
+		servertest.Run(t, func(t *testing.T) {
+			var m motto
+			servertest.Start(t, 1, m.register, savedFile(t))
+			if m.String() != text {
+				t.Errorf("got %q, want %q", m.String(), text)
+			}
+		})
 	})
 	for _, mode := range []string{"disabled", "swapdb"} {
 		t.Run("full synchronization, repl-diskless-load "+mode, func(t *testing.T) {
-			var m motto
-			c := servertest.Start(t, 1, m.register).Dial()
-			c.Want("config set repl-diskless-load "+mode, "OK")
-			c.Want("replicaof 127.0.0.1 "+strconv.Itoa(port), "OK")
-			c.Await("the motto", func() bool { return m.String() == text })
+			servertest.Run(t, func(t *testing.T) {
+				var m motto
+				c := servertest.Start(t, 1, m.register).Dial()
+				c.Want("config set repl-diskless-load "+mode, "OK")
+				c.Want("replicaof 127.0.0.1 "+strconv.Itoa(startSource(t).Cfg.Port), "OK")
+				c.Await("the motto", func() bool { return m.String() == text })
+			})
 		})
 	}
 	t.Run("Raft snapshot", func(t *testing.T) {
-		var mottos [3]motto
-		nodes := servertest.StartGroup(t, func(i int, srv *server.Server) {
-			mottos[i].register(srv)
-			if i == 0 {
-				copyFile(srv)
+		servertest.Run(t, func(t *testing.T) {
+			var mottos [3]motto
+			copyFile := savedFile(t)
+			nodes := servertest.StartGroup(t, func(i int, srv *server.Server) {
+				mottos[i].register(srv)
+				if i == 0 {
+					copyFile(srv)
+				}
+			})
+			for i, node := range nodes {
+				node.Dial().Await("the motto", func() bool { return mottos[i].String() == text })
 			}
 		})
-		for i, node := range nodes {
-			node.Dial().Await("the motto", func() bool { return mottos[i].String() == text })
-		}
 	})
 }

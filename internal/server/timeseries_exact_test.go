@@ -260,57 +260,62 @@ func (m seriesModel) drawFilter(rng *rand.Rand, set []float64) (option string, p
 }
 
 func TestAggregatorsAreExact(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	for seed := range campaign.Seeds(t, 500) {
-		rng, set := rand.New(rand.NewPCG(seed, 0)), valueSets[seed%uint64(len(valueSets))]
-		c.Want("FLUSHALL", "OK")
-		c.Want("TS.CREATE s CHUNK_SIZE 48 DUPLICATE_POLICY last", "OK")
-		model := seriesModel{}
-		for range 1 + rng.IntN(40) {
-			model.add(c, "s", rng.Int64N(100), drawValue(rng, set))
-		}
-		for _, kind := range aggregators {
-			a := aggregation{
-				kind: kind, from: rng.Int64N(50), to: 40 + rng.Int64N(80),
-				duration: 1 + rng.Int64N(30), alignment: rng.Int64N(50), empty: rng.IntN(2) == 0, precision: 0x1p-52,
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		for seed := range campaign.Seeds(t, 500) {
+			rng, set := rand.New(rand.NewPCG(seed, 0)), valueSets[seed%uint64(len(valueSets))]
+			c.Want("FLUSHALL", "OK")
+			c.Want("TS.CREATE s CHUNK_SIZE 48 DUPLICATE_POLICY last", "OK")
+			model := seriesModel{}
+			for range 1 + rng.IntN(40) {
+				model.add(c, "s", rng.Int64N(100), drawValue(rng, set))
 			}
-			filter, passed := model.drawFilter(rng, set)
-			query := fmt.Sprintf("TS.%s s %d %d %s ALIGN %d AGGREGATION %s %d",
-				direction(rng), a.from, a.to, filter, a.alignment, kind, a.duration)
-			if a.empty {
-				query += " EMPTY"
+			for _, kind := range aggregators {
+				a := aggregation{
+					kind: kind, from: rng.Int64N(50), to: 40 + rng.Int64N(80),
+					duration: 1 + rng.Int64N(30), alignment: rng.Int64N(50),
+					empty: rng.IntN(2) == 0, precision: 0x1p-52,
+				}
+				filter, passed := model.drawFilter(rng, set)
+				query := fmt.Sprintf("TS.%s s %d %d %s ALIGN %d AGGREGATION %s %d",
+					direction(rng), a.from, a.to, filter, a.alignment, kind, a.duration)
+				if a.empty {
+					query += " EMPTY"
+				}
+				wantRows(t, query, c.Do(strings.Fields(query)...), passed.rows(a, set), model)
 			}
-			wantRows(t, query, c.Do(strings.Fields(query)...), passed.rows(a, set), model)
 		}
-	}
+	})
 }
 
 func TestReducersAreExact(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	for seed := range campaign.Seeds(t, 100) {
-		rng, set := rand.New(rand.NewPCG(seed, 0)), valueSets[seed%uint64(len(valueSets))]
-		c.Want("FLUSHALL", "OK")
-		var values [4][]float64 // by time
-		for member := range 9 {
-			for time := range 1 + member%len(values) {
-				value := drawValue(rng, set)
-				c.Want(fmt.Sprintf("TS.ADD s%d %d %v LABELS a b", member, time, value), fmt.Sprint(time))
-				values[time] = append(values[time], value)
-			}
-		}
-		for _, kind := range reducers {
-			var rows []expectedRow
-			for time := range values {
-				want, used := reduceExactly(kind, values[time], 0x1p-52*magnitude(set))
-				if kind == "sum" && !used {
-					want = exactly(math.NaN())
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		for seed := range campaign.Seeds(t, 100) {
+			rng, set := rand.New(rand.NewPCG(seed, 0)), valueSets[seed%uint64(len(valueSets))]
+			c.Want("FLUSHALL", "OK")
+			var values [4][]float64 // by time
+			for member := range 9 {
+				for time := range 1 + member%len(values) {
+					value := drawValue(rng, set)
+					c.Want(fmt.Sprintf("TS.ADD s%d %d %v LABELS a b", member, time, value), fmt.Sprint(time))
+					values[time] = append(values[time], value)
 				}
-				rows = append(rows, expectedRow{int64(time), want})
 			}
-			query := fmt.Sprintf("TS.M%s - + FILTER a=b GROUPBY a REDUCE %s", direction(rng), kind)
-			wantRows(t, query, c.Line(query).Elems[0].Elems[2], rows, values)
+			for _, kind := range reducers {
+				var rows []expectedRow
+				for time := range values {
+					want, used := reduceExactly(kind, values[time], 0x1p-52*magnitude(set))
+					if kind == "sum" && !used {
+						want = exactly(math.NaN())
+					}
+					rows = append(rows, expectedRow{int64(time), want})
+				}
+				query := fmt.Sprintf("TS.M%s - + FILTER a=b GROUPBY a REDUCE %s", direction(rng), kind)
+				wantRows(t, query, c.Line(query).Elems[0].Elems[2], rows, values)
+			}
 		}
-	}
+	})
 }
 
 // createRules creates the series s, with one destination for each aggregator, which is named after it.
@@ -332,26 +337,28 @@ func (m seriesModel) checkRules(t *testing.T, c *servertest.Client, kinds []stri
 }
 
 func TestRulesAreExact(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	for seed := range campaign.Seeds(t, 300) {
-		rng, set := rand.New(rand.NewPCG(seed, 0)), valueSets[seed%uint64(len(valueSets))]
-		a := aggregation{to: 200, duration: 1 + rng.Int64N(30), alignment: rng.Int64N(50), precision: 1e-14}
-		createRules(c, 0, a)
-		model := seriesModel{}
-		for now := int64(0); now < 100; now += rng.Int64N(7) {
-			switch from := rng.Int64N(now + 1); rng.IntN(10) {
-			case 0:
-				to := from + rng.Int64N(30)
-				c.Want(fmt.Sprint("TS.DEL s ", from, to), fmt.Sprint(len(model.valuesIn(from, to))))
-				maps.DeleteFunc(model, func(t int64, _ float64) bool { return from <= t && t <= to })
-			case 1, 2, 3:
-				model.add(c, "s", from, drawValue(rng, set))
-			default:
-				model.add(c, "s", now, drawValue(rng, set))
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		for seed := range campaign.Seeds(t, 300) {
+			rng, set := rand.New(rand.NewPCG(seed, 0)), valueSets[seed%uint64(len(valueSets))]
+			a := aggregation{to: 200, duration: 1 + rng.Int64N(30), alignment: rng.Int64N(50), precision: 1e-14}
+			createRules(c, 0, a)
+			model := seriesModel{}
+			for now := int64(0); now < 100; now += rng.Int64N(7) {
+				switch from := rng.Int64N(now + 1); rng.IntN(10) {
+				case 0:
+					to := from + rng.Int64N(30)
+					c.Want(fmt.Sprint("TS.DEL s ", from, to), fmt.Sprint(len(model.valuesIn(from, to))))
+					maps.DeleteFunc(model, func(t int64, _ float64) bool { return from <= t && t <= to })
+				case 1, 2, 3:
+					model.add(c, "s", from, drawValue(rng, set))
+				default:
+					model.add(c, "s", now, drawValue(rng, set))
+				}
 			}
+			model.checkRules(t, c, aggregators, a, set)
 		}
-		model.checkRules(t, c, aggregators, a, set)
-	}
+	})
 }
 
 // hasFreedNothing reports whether the series s, which has the given retention, still stores its sample at time 0.
@@ -363,45 +370,47 @@ func hasFreedNothing(c *servertest.Client, retention int) bool {
 
 // A late or replaced sample counts like any other, although the source has only the end of its bucket.
 func TestRulesOutlastRetention(t *testing.T) {
-	const retention, duration = 10, 100
-	c, set := servertest.Start(t, 1).Dial(), valueSets[0]
-	for seed := range campaign.Seeds(t, 30) {
-		rng := rand.New(rand.NewPCG(seed, 0))
-		a := aggregation{to: 2 * duration, duration: duration, precision: 1e-6}
-		createRules(c, retention, a)
-		model := seriesModel{}
-		addLate := func(now int64) { // min, max and range remember replaced values, so those must not be extreme
-			if late := now - rng.Int64N(retention-1); late > 2 {
-				model.add(c, "s", late, drawValue(rng, set[:3]))
+	servertest.Run(t, func(t *testing.T) {
+		const retention, duration = 10, 100
+		c, set := servertest.Start(t, 1).Dial(), valueSets[0]
+		for seed := range campaign.Seeds(t, 30) {
+			rng := rand.New(rand.NewPCG(seed, 0))
+			a := aggregation{to: 2 * duration, duration: duration, precision: 1e-6}
+			createRules(c, retention, a)
+			model := seriesModel{}
+			addLate := func(now int64) { // min, max and range remember replaced values, so those must not be extreme
+				if late := now - rng.Int64N(retention-1); late > 2 {
+					model.add(c, "s", late, drawValue(rng, set[:3]))
+				}
 			}
-		}
-		model.add(c, "s", 0, slices.Min(set))
-		model.add(c, "s", 2, slices.Max(set))
-		for now := int64(4); now < duration; now += 1 + rng.Int64N(3) {
-			model.add(c, "s", now, set[rng.IntN(3)])
-			addLate(now)
-		}
-		model.checkRules(t, c, aggregators, a, set)
+			model.add(c, "s", 0, slices.Min(set))
+			model.add(c, "s", 2, slices.Max(set))
+			for now := int64(4); now < duration; now += 1 + rng.Int64N(3) {
+				model.add(c, "s", now, set[rng.IntN(3)])
+				addLate(now)
+			}
+			model.checkRules(t, c, aggregators, a, set)
 
-		// A closed bucket keeps its result if the aggregator cannot amend it.
-		model.add(c, "s", duration, 1)
-		before := maps.Clone(model)
-		for range 5 {
+			// A closed bucket keeps its result if the aggregator cannot amend it.
+			model.add(c, "s", duration, 1)
+			before := maps.Clone(model)
+			for range 5 {
+				addLate(duration - 1)
+			}
+			if hasFreedNothing(c, retention) { // chunks that late samples have split may outlast the bucket
+				before = model
+			}
+			amendable := strings.Fields("min max sum count countnan countall first last")
+			model.checkRules(t, c, amendable, a, set)
+			before.checkRules(t, c, strings.Fields("avg range std.p std.s var.p var.s"), a, set)
+
+			// So it does if it becomes the last bucket again.
+			c.Want(fmt.Sprint("TS.DEL s ", duration, " +"), "1")
+			delete(model, duration)
+			model.add(c, "s", duration-1, 2)
+			c.Want("TS.ALTER s RETENTION 0", "OK")
 			addLate(duration - 1)
+			model.checkRules(t, c, amendable, a, set)
 		}
-		if hasFreedNothing(c, retention) { // chunks that late samples have split may outlast the bucket
-			before = model
-		}
-		amendable := strings.Fields("min max sum count countnan countall first last")
-		model.checkRules(t, c, amendable, a, set)
-		before.checkRules(t, c, strings.Fields("avg range std.p std.s var.p var.s"), a, set)
-
-		// So it does if it becomes the last bucket again.
-		c.Want(fmt.Sprint("TS.DEL s ", duration, " +"), "1")
-		delete(model, duration)
-		model.add(c, "s", duration-1, 2)
-		c.Want("TS.ALTER s RETENTION 0", "OK")
-		addLate(duration - 1)
-		model.checkRules(t, c, amendable, a, set)
-	}
+	})
 }

@@ -9,11 +9,13 @@ import (
 	"testing"
 
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // TestVectorSetWithConcurrentWrites runs unlocked searches concurrently with every operation that changes or deletes
 // the set. Each reply must be correct for the elements that it contains.
 func TestVectorSetWithConcurrentWrites(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	const loops, commands, elements = 4, 1500, 600
 	s := servertest.Start(t, loops)
 	var all sync.WaitGroup
@@ -53,57 +55,61 @@ func TestVectorSetWithConcurrentWrites(t *testing.T) {
 // TestRecallOfVectorSet checks that VINFO reports the recall once a search has been sampled, and that RECALL can
 // replace EF.
 func TestRecallOfVectorSet(t *testing.T) {
-	c, rng := servertest.Start(t, 1).Dial(), rand.New(rand.NewPCG(1, 5))
-	vector := func() string {
-		return fmt.Sprintf("VALUES 4 %g %g %g %g", rng.Float64(), rng.Float64(), rng.Float64(), rng.Float64())
-	}
-	for i := range 4000 { // enough elements for searches to use the graph
-		c.Line(fmt.Sprint("VADD v ", vector(), " ", i))
-	}
-	for info := ""; !strings.Contains(info, "recall-searches"); info = c.Line("VINFO v").String() {
-		if r := c.Line("VSIM v " + vector() + " COUNT 3 RECALL 0.9"); len(r.Elems) != 3 {
-			t.Fatalf("VSIM replied %s", r)
+	servertest.Run(t, func(t *testing.T) {
+		c, rng := servertest.Start(t, 1).Dial(), rand.New(rand.NewPCG(1, 5))
+		vector := func() string {
+			return fmt.Sprintf("VALUES 4 %g %g %g %g", rng.Float64(), rng.Float64(), rng.Float64(), rng.Float64())
 		}
-	}
-	for _, wrong := range []string{"0", "1.1", "nan", "x", "-1"} {
-		if r := c.Line("VSIM v " + vector() + " RECALL " + wrong); r.Str != "ERR invalid RECALL" {
-			t.Errorf("RECALL %s: %s", wrong, r)
+		for i := range 4000 { // enough elements for searches to use the graph
+			c.Line(fmt.Sprint("VADD v ", vector(), " ", i))
 		}
-	}
-	query := vector()
-	exact, found := c.Line("VSIM v "+query+" TRUTH"), c.Line("VSIM v "+query+" RECALL 1")
-	if exact.String() != found.String() {
-		t.Errorf("RECALL 1 finds %s, TRUTH %s", found, exact)
-	}
+		for info := ""; !strings.Contains(info, "recall-searches"); info = c.Line("VINFO v").String() {
+			if r := c.Line("VSIM v " + vector() + " COUNT 3 RECALL 0.9"); len(r.Elems) != 3 {
+				t.Fatalf("VSIM replied %s", r)
+			}
+		}
+		for _, wrong := range []string{"0", "1.1", "nan", "x", "-1"} {
+			if r := c.Line("VSIM v " + vector() + " RECALL " + wrong); r.Str != "ERR invalid RECALL" {
+				t.Errorf("RECALL %s: %s", wrong, r)
+			}
+		}
+		query := vector()
+		exact, found := c.Line("VSIM v "+query+" TRUTH"), c.Line("VSIM v "+query+" RECALL 1")
+		if exact.String() != found.String() {
+			t.Errorf("RECALL 1 finds %s, TRUTH %s", found, exact)
+		}
+	})
 }
 
 // TestLinksOfNewElements checks that VLINKS works immediately for an element that VADD has acknowledged.
 func TestLinksOfNewElements(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	neighbours := func(name string, commands ...string) (names []string) {
-		c.Line("MULTI")
-		for _, line := range append(commands, "VLINKS v "+name) {
-			c.Line(line)
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		neighbours := func(name string, commands ...string) (names []string) {
+			c.Line("MULTI")
+			for _, line := range append(commands, "VLINKS v "+name) {
+				c.Line(line)
+			}
+			levels := c.Line("EXEC").Elems[len(commands)].Elems
+			for _, n := range levels[len(levels)-1].Elems {
+				names = append(names, n.Str)
+			}
+			slices.Sort(names)
+			return names
 		}
-		levels := c.Line("EXEC").Elems[len(commands)].Elems
-		for _, n := range levels[len(levels)-1].Elems {
-			names = append(names, n.Str)
+		got := neighbours("a", "VADD v VALUES 2 1 0 a", "VADD v VALUES 2 1 1 b", "VADD v VALUES 2 0 1 c")
+		if !slices.Equal(got, []string{"b", "c"}) {
+			t.Errorf("in a set of three, a has the neighbors %v", got)
 		}
-		slices.Sort(names)
-		return names
-	}
-	got := neighbours("a", "VADD v VALUES 2 1 0 a", "VADD v VALUES 2 1 1 b", "VADD v VALUES 2 0 1 c")
-	if !slices.Equal(got, []string{"b", "c"}) {
-		t.Errorf("in a set of three, a has the neighbors %v", got)
-	}
-	for i := range 30 {
-		c.Line(fmt.Sprintf("VADD v VALUES 2 -1 %d far%d", i, i))
-	}
-	for i := range 10 {
-		name := fmt.Sprint("near", i)
-		got := neighbours("a", fmt.Sprintf("VADD v VALUES 2 1 %g %s", -1+float64(i)/11, name))
-		if !slices.Contains(got, name) {
-			t.Errorf("a has the neighbors %v, which lack %s", got, name)
+		for i := range 30 {
+			c.Line(fmt.Sprintf("VADD v VALUES 2 -1 %d far%d", i, i))
 		}
-	}
+		for i := range 10 {
+			name := fmt.Sprint("near", i)
+			got := neighbours("a", fmt.Sprintf("VADD v VALUES 2 1 %g %s", -1+float64(i)/11, name))
+			if !slices.Contains(got, name) {
+				t.Errorf("a has the neighbors %v, which lack %s", got, name)
+			}
+		}
+	})
 }

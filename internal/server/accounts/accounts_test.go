@@ -17,6 +17,7 @@ import (
 	"vermilion/internal/server/accounts"
 	"vermilion/internal/server/servertest"
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/internal/testutil/testclock"
 )
 
 const (
@@ -90,6 +91,7 @@ func (f figures) want(t *testing.T, want figures) {
 }
 
 func TestAccountsAddUp(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	const clients, rounds = 4, 20
 	ts := servertest.StartConfigured(t, 3, func(cfg *config.Config) { cfg.AuthTimeout = 0 })
 	admin := ts.Dial()
@@ -140,6 +142,7 @@ func TestAccountsAddUp(t *testing.T) {
 }
 
 func TestBackgroundQueryIsCharged(t *testing.T) {
+	testclock.Real(t) // computing must take time
 	c := servertest.Start(t, 1).Dial()
 	c.Want("ft.create i schema t text", "OK")
 	c.Do("FT.SEARCH", "i", strings.Repeat("word ", 300)) // too long for the event loop
@@ -149,41 +152,45 @@ func TestBackgroundQueryIsCharged(t *testing.T) {
 }
 
 func TestLoginInsidePipeline(t *testing.T) {
-	ts := servertest.Start(t, 1)
-	admin, c := ts.Dial(), ts.Dial()
-	admin.Want("acl setuser a"+tenant, "OK")
-	admin.Want("acl setuser b"+tenant, "OK")
-	const ofA, ofB = "ECHO 12345\r\nAUTH b pw\r\n", "PING\r\nPING\r\n"
-	io.WriteString(c.Conn, "AUTH a pw\r\n"+ofA+ofB)
-	for range 5 {
-		c.Receive()
-	}
-	wantSums(t, admin).want(t, figures{
-		"user_a.net_input_bytes": int64(len(ofA)), "user_a.net_output_bytes": int64(len("$5\r\n12345\r\n+OK\r\n")),
-		"user_b.net_input_bytes": int64(len(ofB)), "user_b.net_output_bytes": int64(2 * len("+PONG\r\n")),
-		"user_a.commands": 2, "user_b.commands": 3, "user_a.connections": 0, "user_b.connections": 1,
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 1)
+		admin, c := ts.Dial(), ts.Dial()
+		admin.Want("acl setuser a"+tenant, "OK")
+		admin.Want("acl setuser b"+tenant, "OK")
+		const ofA, ofB = "ECHO 12345\r\nAUTH b pw\r\n", "PING\r\nPING\r\n"
+		io.WriteString(c.Conn, "AUTH a pw\r\n"+ofA+ofB)
+		for range 5 {
+			c.Receive()
+		}
+		wantSums(t, admin).want(t, figures{
+			"user_a.net_input_bytes": int64(len(ofA)), "user_a.net_output_bytes": int64(len("$5\r\n12345\r\n+OK\r\n")),
+			"user_b.net_input_bytes": int64(len(ofB)), "user_b.net_output_bytes": int64(2 * len("+PONG\r\n")),
+			"user_a.commands": 2, "user_b.commands": 3, "user_a.connections": 0, "user_b.connections": 1,
+		})
 	})
 }
 
 func TestNamesStayText(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	const name = "a:b,c=\"#%\xff"
-	c.Do("ACL", "SETUSER", name, "on", "nopass", "+@all")
-	readFigures(c).want(t, figures{"user_a%3Ab%2Cc%3D%22%23%25%FF.commands": 0})
-	c.Want("config set slowlog-log-slower-than 0", "OK")
-	for _, step := range []struct {
-		command []string
-		want    string
-	}{
-		{[]string{"PING"}, ""},
-		{[]string{"AUTH", name, "x"}, "(user " + name + ")"},
-		{[]string{"CLIENT", "SETNAME", "worker"}, "worker (user " + name + ")"},
-	} {
-		c.Do(step.command...)
-		if entry := c.Line("slowlog get 1").Elems[0].Elems; len(entry) != 6 || entry[5].Str != step.want {
-			t.Errorf("%q: got the entry %v", step.command, entry)
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		const name = "a:b,c=\"#%\xff"
+		c.Do("ACL", "SETUSER", name, "on", "nopass", "+@all")
+		readFigures(c).want(t, figures{"user_a%3Ab%2Cc%3D%22%23%25%FF.commands": 0})
+		c.Want("config set slowlog-log-slower-than 0", "OK")
+		for _, step := range []struct {
+			command []string
+			want    string
+		}{
+			{[]string{"PING"}, ""},
+			{[]string{"AUTH", name, "x"}, "(user " + name + ")"},
+			{[]string{"CLIENT", "SETNAME", "worker"}, "worker (user " + name + ")"},
+		} {
+			c.Do(step.command...)
+			if entry := c.Line("slowlog get 1").Elems[0].Elems; len(entry) != 6 || entry[5].Str != step.want {
+				t.Errorf("%q: got the entry %v", step.command, entry)
+			}
 		}
-	}
+	})
 }
 
 func TestMetricsAreBounded(t *testing.T) {
@@ -208,64 +215,71 @@ func TestMetricsAreBounded(t *testing.T) {
 // The connections that a user leaks beyond its limit give way to others, whether or not they could go on as the default
 // user.
 func TestLeakLocksNobodyOut(t *testing.T) {
-	const limit, maxclients = 3, 12
-	for _, defaultRule := range []string{"nopass", ">pw"} {
-		ts := servertest.StartConfigured(t, 2, func(cfg *config.Config) { cfg.Maxclients, cfg.AuthTimeout = maxclients, 0 })
-		admin := ts.Dial()
-		admin.Want("acl setuser leaky"+tenant+" max-connections="+strconv.Itoa(limit), "OK")
-		admin.Want("acl setuser other"+tenant, "OK")
-		admin.Want("acl setuser default "+defaultRule, "OK")
-		var placed []*servertest.Client
-		for range limit {
-			placed = append(placed, logIn(ts, "leaky"))
+	servertest.Run(t, func(t *testing.T) {
+		const limit, maxclients = 3, 12
+		for _, defaultRule := range []string{"nopass", ">pw"} {
+			ts := servertest.StartConfigured(t, 2, func(cfg *config.Config) { cfg.Maxclients, cfg.AuthTimeout = maxclients, 0 })
+			admin := ts.Dial()
+			admin.Want("acl setuser leaky"+tenant+" max-connections="+strconv.Itoa(limit), "OK")
+			admin.Want("acl setuser other"+tenant, "OK")
+			admin.Want("acl setuser default "+defaultRule, "OK")
+			var placed []*servertest.Client
+			for range limit {
+				placed = append(placed, logIn(ts, "leaky"))
+			}
+			for range maxclients {
+				c := ts.Dial()
+				c.Want("auth leaky pw", "-ERR"+tooMany)
+				c.Want("hello 3 auth leaky pw", "-ERR"+tooMany)
+				c.Want("get k", "-NOAUTH Authentication required.")
+			}
+			other := logIn(ts, "other")
+			other.Want("auth leaky pw", "-ERR"+tooMany)
+			other.Want("acl whoami", "other")
+			logIn(ts, "default").Want("dbsize", "0")
+			placed[0].Want("auth leaky pw", "OK")
+			readFigures(admin).want(t, figures{
+				"user_leaky.connections": limit, "user_leaky.connection_refusals": 2*maxclients + 1,
+			})
+			placed[0].Want("reset", "RESET")
+			placed[1].Conn.Close()
+			admin.Await("two free places", func() bool {
+				return readFigures(admin)["user_leaky.connections"] == limit-2
+			})
+			other.Want("auth leaky pw", "OK")
 		}
-		for range maxclients {
-			c := ts.Dial()
-			c.Want("auth leaky pw", "-ERR"+tooMany)
-			c.Want("hello 3 auth leaky pw", "-ERR"+tooMany)
-			c.Want("get k", "-NOAUTH Authentication required.")
-		}
-		other := logIn(ts, "other")
-		other.Want("auth leaky pw", "-ERR"+tooMany)
-		other.Want("acl whoami", "other")
-		logIn(ts, "default").Want("dbsize", "0")
-		placed[0].Want("auth leaky pw", "OK")
-		readFigures(admin).want(t, figures{
-			"user_leaky.connections": limit, "user_leaky.connection_refusals": 2*maxclients + 1,
-		})
-		placed[0].Want("reset", "RESET")
-		placed[1].Conn.Close()
-		admin.Await("two free places", func() bool { return readFigures(admin)["user_leaky.connections"] == limit-2 })
-		other.Want("auth leaky pw", "OK")
-	}
+	})
 }
 
 func TestLimitOfDefaultUser(t *testing.T) {
-	ts := servertest.StartConfigured(t, 2, func(cfg *config.Config) { cfg.AuthTimeout = 0 })
-	first := ts.Dial()
-	first.Want("acl setuser other"+tenant, "OK")
-	first.Want("acl setuser default max-connections=1", "OK")
-	logIn(ts, "other").Want("get k", "null")
-	c := ts.Dial()
-	c.Want("get k", "-ERR"+tooMany)
-	c.Want("ping", "PONG") // or a Sentinel would take the server for dead
-	if c.InfoField("role") != "master" {
-		t.Error("INFO is refused")
-	}
-	c.Want("multi", "OK") // or the next commands could run outside the transaction
-	c.Want("set k v", "-ERR"+tooMany)
-	c.Want("exec", "-EXECABORT Transaction discarded because of previous errors.")
-	c.Want("auth default x", "OK") // it is an administrator
-	c.Want("get k", "-ERR"+tooMany)
-	if got := first.InfoField("unauthenticated_connections"); got != "1" {
-		t.Errorf("%s connections give way to others, want 1", got)
-	}
-	c.Want("client kill user default", "1")
-	c.Want("get k", "null")
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.StartConfigured(t, 2, func(cfg *config.Config) { cfg.AuthTimeout = 0 })
+		first := ts.Dial()
+		first.Want("acl setuser other"+tenant, "OK")
+		first.Want("acl setuser default max-connections=1", "OK")
+		logIn(ts, "other").Want("get k", "null")
+		c := ts.Dial()
+		c.Want("get k", "-ERR"+tooMany)
+		c.Want("ping", "PONG") // or a Sentinel would take the server for dead
+		if c.InfoField("role") != "master" {
+			t.Error("INFO is refused")
+		}
+		c.Want("multi", "OK") // or the next commands could run outside the transaction
+		c.Want("set k v", "-ERR"+tooMany)
+		c.Want("exec", "-EXECABORT Transaction discarded because of previous errors.")
+		c.Want("auth default x", "OK") // it is an administrator
+		c.Want("get k", "-ERR"+tooMany)
+		if got := first.InfoField("unauthenticated_connections"); got != "1" {
+			t.Errorf("%s connections give way to others, want 1", got)
+		}
+		c.Want("client kill user default", "1")
+		c.Want("get k", "null")
+	})
 }
 
 // Each pause of a client must neither read more of its input nor drop any, even if the replies cannot be delivered.
 func TestDelayedInputIsKept(t *testing.T) {
+	testclock.Real(t) // computing must take time
 	ts := servertest.Start(t, 2)
 	admin := ts.Dial()
 	admin.Want("acl setuser u"+tenant+" max-cpu-percent=90", "OK")

@@ -27,39 +27,47 @@ func wantAnalysisOptions(c *servertest.Client) {
 }
 
 func TestAnalysisOptionsSurviveRestart(t *testing.T) {
-	for _, rewrite := range []string{"ping", "bgrewriteaof", "config set aof-use-rdb-preamble no|bgrewriteaof"} {
-		disk := faulty.New(1)
-		ts := servertest.StartWithAOF(t, disk)
-		c := ts.Dial()
-		wantOK(c, defineWithAnalysisOptions+"|hset a t the·Été,c++,velo|"+rewrite)
-		c.AwaitField("aof_rewrite_in_progress", "0")
-		wantAnalysisOptions(c)
-		ts.StopAfterAOFWrite()
-		disk.Kill()
-		wantAnalysisOptions(servertest.StartWithAOF(t, disk).Dial())
-	}
+	servertest.Run(t, func(t *testing.T) {
+		for _, rewrite := range []string{"ping", "bgrewriteaof", "config set aof-use-rdb-preamble no|bgrewriteaof"} {
+			disk := faulty.New(1)
+			ts := servertest.StartWithAOF(t, disk)
+			c := ts.Dial()
+			wantOK(c, defineWithAnalysisOptions+"|hset a t the·Été,c++,velo|"+rewrite)
+			c.AwaitField("aof_rewrite_in_progress", "0")
+			wantAnalysisOptions(c)
+			ts.StopAfterAOFWrite()
+			disk.Kill()
+			wantAnalysisOptions(servertest.StartWithAOF(t, disk).Dial())
+		}
+	})
 }
 
 func TestAnalysisOptionsInCluster(t *testing.T) {
-	nodes := servertest.StartCluster(t, 2, 1)
-	first, second := nodes[0].Dial(), nodes[1].Dial()
-	wantOK(first, defineWithAnalysisOptions)
-	wantOK(second, "hset a t the·Été,c++,velo")
-	wantAnalysisOptions(first)
-	wantAnalysisOptions(second)
+	servertest.Run(t, func(t *testing.T) {
+		nodes := servertest.StartCluster(t, 2, 1)
+		first, second := nodes[0].Dial(), nodes[1].Dial()
+		wantOK(first, defineWithAnalysisOptions)
+		wantOK(second, "hset a t the·Été,c++,velo")
+		wantAnalysisOptions(first)
+		wantAnalysisOptions(second)
+	})
 }
 
 func TestInvalidPunctuation(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	got := flat(c.Do("FT.CREATE", "i", "PUNCTUATION", "\xE2\x80", "SCHEMA", "t", "TEXT"))
-	if want := "-SEARCH_PARSE_ARGS Bad arguments for PUNCTUATION: Invalid UTF-8"; got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		got := flat(c.Do("FT.CREATE", "i", "PUNCTUATION", "\xE2\x80", "SCHEMA", "t", "TEXT"))
+		if want := "-SEARCH_PARSE_ARGS Bad arguments for PUNCTUATION: Invalid UTF-8"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
 }
 
 func TestSpellcheckIgnoresAccents(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	wantOK(c, "ft.create i ignoreaccents schema t text|ft.dictadd d crème brûlée")
-	want(t, c, "ft.spellcheck i crème terms exclude d", "")
-	want(t, c, "ft.spellcheck i brule terms include d", "TERM brule 0 brûlée")
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		wantOK(c, "ft.create i ignoreaccents schema t text|ft.dictadd d crème brûlée")
+		want(t, c, "ft.spellcheck i crème terms exclude d", "")
+		want(t, c, "ft.spellcheck i brule terms include d", "TERM brule 0 brûlée")
+	})
 }

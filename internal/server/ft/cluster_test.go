@@ -16,6 +16,7 @@ import (
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/listen"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // shard is an in-process cluster master with a client connection.
@@ -122,6 +123,7 @@ func distinctKeys(v resp.Value) string {
 
 // The subtests share one cluster, because forming a cluster is slow.
 func TestScatterGather(t *testing.T) {
+	testclock.Real(t) // commands must overlap with work in the background
 	shards := startShards(t)
 	fillShards(shards)
 	for _, test := range []struct {
@@ -351,17 +353,19 @@ func testAtomicMigration(_ *testing.T, shards []shard) {
 
 // A cursor on a node that owned all slots reads local keys, so it must not silently skip keys that have migrated.
 func TestCursorAfterSlotsHaveLeft(t *testing.T) {
-	ts := servertest.StartNode(t, 1)
-	c := ts.Dial()
-	c.Want("ft.create i schema t text", "OK")
-	for _, key := range keysOfSlot(0) {
-		c.Do("HSET", key, "t", "oak")
-	}
-	id := c.Line("ft.aggregate i * load 1 @t withcursor count 1").Elems[1].Int
-	ts.EditSlotMap(func(m *engine.SlotMap) {
-		m.Served[0], m.Owner[0], m.Sharded = false, &layout.Endpoint{ID: "other"}, true
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.StartNode(t, 1)
+		c := ts.Dial()
+		c.Want("ft.create i schema t text", "OK")
+		for _, key := range keysOfSlot(0) {
+			c.Do("HSET", key, "t", "oak")
+		}
+		id := c.Line("ft.aggregate i * load 1 @t withcursor count 1").Elems[1].Int
+		ts.EditSlotMap(func(m *engine.SlotMap) {
+			m.Served[0], m.Owner[0], m.Sharded = false, &layout.Endpoint{ID: "other"}, true
+		})
+		if reply := c.Line(fmt.Sprint("ft.cursor read i ", id)); !strings.HasPrefix(reply.Str, "TRYAGAIN") {
+			t.Errorf("got %s", servertest.Flat(reply))
+		}
 	})
-	if reply := c.Line(fmt.Sprint("ft.cursor read i ", id)); !strings.HasPrefix(reply.Str, "TRYAGAIN") {
-		t.Errorf("got %s", servertest.Flat(reply))
-	}
 }

@@ -8,11 +8,13 @@ import (
 	"testing"
 
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // A document that is rewritten continuously but always matches appears in every reply. A document that matches
 // intermittently is counted exactly when it is returned, and is returned with matching contents.
 func TestHitsThatKeepChanging(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	ts := servertest.Start(t, 2)
 	c := ts.Dial()
 	c.Want("ft.create i schema t text n numeric", "OK")

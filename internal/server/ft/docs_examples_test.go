@@ -16,7 +16,9 @@ func TestDocsExamples(t *testing.T) {
 		"guides/json.md", "guides/probabilistic.md", "guides/timeseries.md", "guides/vectors.md",
 	}
 	for _, name := range pages {
-		t.Run(name, func(t *testing.T) { runDocsExamples(t, name) })
+		t.Run(name, func(t *testing.T) {
+			servertest.Run(t, func(t *testing.T) { runDocsExamples(t, name) })
+		})
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // vector encodes numbers as a FLOAT32 vector.
@@ -20,6 +21,7 @@ func vector(numbers ...float32) string {
 
 // Documents are ordered by a score that combines the text score and the vector score.
 func TestHybrid(t *testing.T) {
+	testclock.Real(t) // computing must take time
 	c := servertest.Start(t, 1).Dial()
 	want(t, c, "FT.CREATE idx SCHEMA text TEXT kind TAG v VECTOR FLAT 6 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2", "OK")
 	for _, d := range [][4]string{
@@ -63,20 +65,22 @@ func TestHybrid(t *testing.T) {
 
 // Clients reconstruct schemas from FT.INFO, so it also reports vector options that have no effect here.
 func TestInfoOfVectors(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	want(t, c, "FT.CREATE idx SCHEMA v VECTOR SVS-VAMANA 12 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 "+
-		"COMPRESSION leanvec4x8 REDUCE 1 GRAPH_MAX_DEGREE 40", "OK")
-	const compressed = "graph_max_degree 40 construction_window_size 200 compression LeanVec4x8 training_threshold 10240 reduced_dim 1"
-	if info := flat(c.Do("FT.INFO", "idx")); !strings.Contains(info, compressed) {
-		t.Errorf("FT.INFO: %s, want %s", info, compressed)
-	}
-	if info := flat(c.Do("FT.INFO", "idx")); !strings.Contains(info, "gc_stats bytes_collected 0 total_ms_run 0") {
-		t.Errorf("FT.INFO: got %s, want garbage collection statistics", info)
-	}
-	c.Do("HSET", "d", "v", vector(1, 0))
-	for field, want := range map[string]string{"number_of_indexes": "1", "total_num_docs_in_indexes": "1"} {
-		if got := c.Do("INFO", "search").Str; !strings.Contains(got, "search_"+field+":"+want+"\r\n") {
-			t.Errorf("INFO search: %s, want %s %s", got, field, want)
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		want(t, c, "FT.CREATE idx SCHEMA v VECTOR SVS-VAMANA 12 TYPE FLOAT32 DIM 2 DISTANCE_METRIC L2 "+
+			"COMPRESSION leanvec4x8 REDUCE 1 GRAPH_MAX_DEGREE 40", "OK")
+		const compressed = "graph_max_degree 40 construction_window_size 200 compression LeanVec4x8 training_threshold 10240 reduced_dim 1"
+		if info := flat(c.Do("FT.INFO", "idx")); !strings.Contains(info, compressed) {
+			t.Errorf("FT.INFO: %s, want %s", info, compressed)
 		}
-	}
+		if info := flat(c.Do("FT.INFO", "idx")); !strings.Contains(info, "gc_stats bytes_collected 0 total_ms_run 0") {
+			t.Errorf("FT.INFO: got %s, want garbage collection statistics", info)
+		}
+		c.Do("HSET", "d", "v", vector(1, 0))
+		for field, want := range map[string]string{"number_of_indexes": "1", "total_num_docs_in_indexes": "1"} {
+			if got := c.Do("INFO", "search").Str; !strings.Contains(got, "search_"+field+":"+want+"\r\n") {
+				t.Errorf("INFO search: %s, want %s %s", got, field, want)
+			}
+		}
+	})
 }

@@ -31,43 +31,50 @@ func TestDocumentQuota(t *testing.T) {
 			strings.Repeat("[", 100) + strings.Repeat("]", 100), "[1]", budget.ErrSteps.Error()},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c := servertest.Start(t, 1).Dial()
-			c.Want("FT.CREATE i "+test.schema, "OK")
-			command, where, _ := strings.Cut(test.write, " ")
-			c.Do(command, "large", where, test.small)
-			c.Do(command, "large", where, test.large)
-			c.Do(command, "small", where, test.small)
-			for _, line := range []string{"PING", "DEBUG RELOAD"} {
-				c.Line(line)
-				if got := found(c, "i", "*"); got != "small" {
-					t.Errorf("after %s the index has %q", line, got)
+			servertest.Run(t, func(t *testing.T) {
+				c := servertest.Start(t, 1).Dial()
+				c.Want("FT.CREATE i "+test.schema, "OK")
+				command, where, _ := strings.Cut(test.write, " ")
+				c.Do(command, "large", where, test.small)
+				c.Do(command, "large", where, test.large)
+				c.Do(command, "small", where, test.small)
+				for _, line := range []string{"PING", "DEBUG RELOAD"} {
+					c.Line(line)
+					if got := found(c, "i", "*"); got != "small" {
+						t.Errorf("after %s the index has %q", line, got)
+					}
+					wantIndexErrors(c, "i", test.want, "key $large")
 				}
-				wantIndexErrors(c, "i", test.want, "key $large")
-			}
+			})
 		})
 	}
 }
 
 // Eight fields may extract the same value, whatever its size.
 func TestQuotaGrowsWithDocument(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	text := strings.Repeat("x", 2<<20)
-	c.Want("FT.CREATE h SCHEMA"+numbered(8, "t AS f# TAG"), "OK")
-	c.Want("FT.CREATE j ON JSON SCHEMA"+numbered(8, "$.t AS f# TAG"), "OK")
-	c.Do("HSET", "hash", "t", text)
-	c.Do("JSON.SET", "json", "$", `{"t":"`+text+`"}`)
-	if got := found(c, "h", "*") + " " + found(c, "j", "*"); got != "hash json" {
-		t.Errorf("the indexes have %q", got)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		text := strings.Repeat("x", 2<<20)
+		c.Want("FT.CREATE h SCHEMA"+numbered(8, "t AS f# TAG"), "OK")
+		c.Want("FT.CREATE j ON JSON SCHEMA"+numbered(8, "$.t AS f# TAG"), "OK")
+		c.Do("HSET", "hash", "t", text)
+		c.Do("JSON.SET", "json", "$", `{"t":"`+text+`"}`)
+		if got := found(c, "h", "*") + " " + found(c, "j", "*"); got != "hash json" {
+			t.Errorf("the indexes have %q", got)
+		}
+	})
 }
 
 // The quota also applies to the FILTER of an index and the IF of FT.ADD, which copy each field that they name.
 func TestExpressionQuota(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	c.Want("FT.CREATE i SCHEMA"+numbered(100, "t AS f# TAG"), "OK")
-	c.Do("HSET", "k", "t", strings.Repeat("x", 20_000))
-	got := c.Do("FT.ADD", "i", "k", "1", "REPLACE", "PARTIAL", "IF", numbered(100, "@f# &&")+" 1", "FIELDS", "a", "b")
-	if !strings.HasPrefix(got.Str, "SEARCH_LIMIT_OVER The document is too large") {
-		t.Error(got)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		c.Want("FT.CREATE i SCHEMA"+numbered(100, "t AS f# TAG"), "OK")
+		c.Do("HSET", "k", "t", strings.Repeat("x", 20_000))
+		got := c.Do("FT.ADD", "i", "k", "1", "REPLACE", "PARTIAL", "IF", numbered(100, "@f# &&")+" 1", "FIELDS", "a",
+			"b")
+		if !strings.HasPrefix(got.Str, "SEARCH_LIMIT_OVER The document is too large") {
+			t.Error(got)
+		}
+	})
 }

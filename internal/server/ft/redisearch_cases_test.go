@@ -109,53 +109,59 @@ func TestRediSearchCases(t *testing.T) {
 		}},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c := servertest.Start(t, 1).Dial()
-			for _, step := range test.steps {
-				got := ""
-				// tabs separate arguments that are empty or contain quotes
-				if words := strings.Split(step[0], "\t"); len(words) > 1 {
-					got = flat(c.Do(words...))
-				} else {
-					got = flat(c.Line(step[0]))
+			servertest.Run(t, func(t *testing.T) {
+				c := servertest.Start(t, 1).Dial()
+				for _, step := range test.steps {
+					got := ""
+					// tabs separate arguments that are empty or contain quotes
+					if words := strings.Split(step[0], "\t"); len(words) > 1 {
+						got = flat(c.Do(words...))
+					} else {
+						got = flat(c.Line(step[0]))
+					}
+					if got != step[1] {
+						t.Errorf("%s: %q, want %q", step[0], got, step[1])
+					}
 				}
-				if got != step[1] {
-					t.Errorf("%s: %q, want %q", step[0], got, step[1])
-				}
-			}
+			})
 		})
 	}
 }
 
 // The reply has a warning if a prefix expands to more terms than the limit.
 func TestPrefixExpansionLimit(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	for _, line := range []string{
-		"HELLO 3", "FT.CREATE i SCHEMA t TEXT", "HSET a t late", "HSET b t lane",
-		"CONFIG SET search-max-prefix-expansions 1 search-on-timeout return",
-	} {
-		c.Line(line)
-	}
-	const truncated = "Max prefix expansions limit was reached"
-	for query, warning := range map[string]string{"la*": truncated, "lat*": ""} {
-		for _, command := range []string{"FT.SEARCH", "FT.AGGREGATE"} {
-			reply := c.Do(command, "i", query)
-			if got := flat(reply.Elems[len(reply.Elems)-1]); got != warning {
-				t.Errorf("%s %s: got warning %q, want %q", command, query, got, warning)
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		for _, line := range []string{
+			"HELLO 3", "FT.CREATE i SCHEMA t TEXT", "HSET a t late", "HSET b t lane",
+			"CONFIG SET search-max-prefix-expansions 1 search-on-timeout return",
+		} {
+			c.Line(line)
+		}
+		const truncated = "Max prefix expansions limit was reached"
+		for query, warning := range map[string]string{"la*": truncated, "lat*": ""} {
+			for _, command := range []string{"FT.SEARCH", "FT.AGGREGATE"} {
+				reply := c.Do(command, "i", query)
+				if got := flat(reply.Elems[len(reply.Elems)-1]); got != warning {
+					t.Errorf("%s %s: got warning %q, want %q", command, query, got, warning)
+				}
 			}
 		}
-	}
+	})
 }
 
 // FT.AGGREGATE with LIMIT may stop early, but still returns enough rows if the first documents have expired.
 func TestAggregateStopsEarly(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	for _, step := range [][2]string{
-		{"DEBUG SET-ACTIVE-EXPIRE 0", "OK"}, {"FT.CREATE i SCHEMA n NUMERIC", "OK"},
-		{"HSET a n 1", "1"}, {"HSET b n 2", "1"}, {"HSET c n 3", "1"}, {"HSET d n 4", "1"},
-		{"FT.AGGREGATE i * LOAD 1 @n LIMIT 1 2", "3 n 2 n 3"},
-		{"PEXPIRE a 1", "1"}, {"PEXPIRE b 1", "1"}, {"DEBUG SLEEP 0.01", "OK"},
-		{"FT.AGGREGATE i * LOAD 1 @n LIMIT 0 2", "2 n 3 n 4"},
-	} {
-		want(t, c, step[0], step[1])
-	}
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		for _, step := range [][2]string{
+			{"DEBUG SET-ACTIVE-EXPIRE 0", "OK"}, {"FT.CREATE i SCHEMA n NUMERIC", "OK"},
+			{"HSET a n 1", "1"}, {"HSET b n 2", "1"}, {"HSET c n 3", "1"}, {"HSET d n 4", "1"},
+			{"FT.AGGREGATE i * LOAD 1 @n LIMIT 1 2", "3 n 2 n 3"},
+			{"PEXPIRE a 1", "1"}, {"PEXPIRE b 1", "1"}, {"DEBUG SLEEP 0.01", "OK"},
+			{"FT.AGGREGATE i * LOAD 1 @n LIMIT 0 2", "2 n 3 n 4"},
+		} {
+			want(t, c, step[0], step[1])
+		}
+	})
 }

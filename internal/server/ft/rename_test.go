@@ -9,10 +9,12 @@ import (
 
 	"vermilion/internal/server/servertest"
 	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/testclock"
 )
 
 // RENAME of a large value moves the name to another stripe, where a background query must still find it.
 func TestBackgroundQueryFollowsRename(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	ts := servertest.Start(t, 2)
 	c, w := ts.Dial(), ts.Dial()
 	c.Want("FT.CREATE i PREFIX 1 doc: SCHEMA t TEXT", "OK")

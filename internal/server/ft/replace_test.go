@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/internal/base/race"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
 	"vermilion/internal/testutil/faulty"
+	"vermilion/internal/testutil/testclock"
 )
 
 // infoOf returns a field of FT.INFO, or "" if the field is absent.
@@ -43,6 +43,7 @@ func fillKeys(c *servertest.Client, n int) {
 
 // Every search finds all documents while an index is replaced repeatedly.
 func TestSearchDuringReplace(t *testing.T) {
+	testclock.Real(t) // commands must overlap with work in the background
 	const keys = 2000
 	s := servertest.Start(t, 2)
 	c, other := s.Dial(), s.Dial()
@@ -77,90 +78,97 @@ func TestCommandsWhileReplaced(t *testing.T) {
 		{"flushed", "flushall|hset d:7 n 7|ft.create i schema n as o numeric", "@o:[7 7]", "d:7"},
 	} {
 		t.Run(test.name, func(t *testing.T) {
-			c := servertest.Start(t, 1).Dial()
-			fillKeys(c, 500)
-			c.Want("ft.create i prefix 1 d: schema n numeric", "OK")
-			found(c, "i", "*")
-			var batch []byte
-			lines := strings.Split("ft.create i replace schema n as m numeric|"+test.script, "|")
-			for _, line := range lines {
-				batch = resp.AppendCommand(batch, servertest.Words(line)...)
-			}
-			if _, err := c.Conn.Write(batch); err != nil {
-				t.Fatal(err)
-			}
-			for _, line := range lines {
-				if r := c.Receive(); r.Type == resp.TypeError {
-					t.Fatalf("%s: %s", line, r.Str)
+			servertest.Run(t, func(t *testing.T) {
+				c := servertest.Start(t, 1).Dial()
+				fillKeys(c, 500)
+				c.Want("ft.create i prefix 1 d: schema n numeric", "OK")
+				found(c, "i", "*")
+				var batch []byte
+				lines := strings.Split("ft.create i replace schema n as m numeric|"+test.script, "|")
+				for _, line := range lines {
+					batch = resp.AppendCommand(batch, servertest.Words(line)...)
 				}
-			}
-			awaitReplaced(c, "i")
-			if got := found(c, "i", test.query); got != test.want {
-				t.Errorf("%s: got %q, want %q", test.query, got, test.want)
-			}
+				if _, err := c.Conn.Write(batch); err != nil {
+					t.Fatal(err)
+				}
+				for _, line := range lines {
+					if r := c.Receive(); r.Type == resp.TypeError {
+						t.Fatalf("%s: %s", line, r.Str)
+					}
+				}
+				awaitReplaced(c, "i")
+				if got := found(c, "i", test.query); got != test.want {
+					t.Errorf("%s: got %q, want %q", test.query, got, test.want)
+				}
+			})
 		})
 	}
 }
 
 // A rejected FT.CREATE ... REPLACE changes nothing.
 func TestReplaceIsRefused(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	for _, test := range []struct{ line, want string }{
-		{"ft.create i replace schema n numeric", "OK"}, // acts like FT.CREATE without REPLACE
-		{"ft.aliasadd a i", "OK"},
-		{"ft.create i schema n numeric", "-SEARCH_INDEX_EXISTS Index already exists"},
-		{"ft.create a replace schema n numeric", "-SEARCH_INDEX_EXISTS Index already exists"},
-		{"ft.create i replace skipinitialscan schema n numeric",
-			"-SEARCH_PARSE_ARGS REPLACE cannot be used with SKIPINITIALSCAN, which would leave the index empty"},
-		{"ft.create i replace schema n", "-SEARCH_PARSE_ARGS Field `n` does not have a type"},
-		{"ft.create j on hash replace schema n numeric", "-SEARCH_ARG_UNRECOGNIZED Unknown argument `replace`"},
-		{"acl setuser other on nopass ~e:* +@all", "OK"},
-		{"auth other x", "OK"},
-		{"ft.create i replace prefix 1 e: schema n numeric",
-			"-NOPERM User does not have the required permissions to query the index"},
-	} {
-		c.Want(test.line, test.want)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		for _, test := range []struct{ line, want string }{
+			{"ft.create i replace schema n numeric", "OK"}, // acts like FT.CREATE without REPLACE
+			{"ft.aliasadd a i", "OK"},
+			{"ft.create i schema n numeric", "-SEARCH_INDEX_EXISTS Index already exists"},
+			{"ft.create a replace schema n numeric", "-SEARCH_INDEX_EXISTS Index already exists"},
+			{"ft.create i replace skipinitialscan schema n numeric",
+				"-SEARCH_PARSE_ARGS REPLACE cannot be used with SKIPINITIALSCAN, which would leave the index empty"},
+			{"ft.create i replace schema n", "-SEARCH_PARSE_ARGS Field `n` does not have a type"},
+			{"ft.create j on hash replace schema n numeric", "-SEARCH_ARG_UNRECOGNIZED Unknown argument `replace`"},
+			{"acl setuser other on nopass ~e:* +@all", "OK"},
+			{"auth other x", "OK"},
+			{"ft.create i replace prefix 1 e: schema n numeric",
+				"-NOPERM User does not have the required permissions to query the index"},
+		} {
+			c.Want(test.line, test.want)
+		}
+	})
 }
 
 // A user with access only to the keys of the new index sees nothing of the old index.
 func TestReplacedIndexKeepsItsACL(t *testing.T) {
-	s := servertest.Start(t, 1)
-	c, other := s.Dial(), s.Dial()
-	fillKeys(c, 500)
-	c.Want("hset e:1 n 1", "1")
-	c.Want("acl setuser other on nopass ~e:* +@all", "OK")
-	c.Want("ft.create i prefix 1 d: schema n numeric", "OK")
-	found(c, "i", "*")
-	cursor := c.Line("ft.aggregate i * load 1 @n withcursor count 1").Elems[1].Int
-	other.Want("auth other x", "OK")
-	c.Want("ft.create i replace prefix 1 e: schema n numeric", "OK")
-	const denied = "-NOPERM User does not have the required permissions to query the index"
-	other.Await("the new index", func() bool {
-		r := other.Do("FT.SEARCH", "i", "*", "NOCONTENT")
-		if got := servertest.Flat(r); got != denied && got != "*[:1 $e:1 ]" {
-			t.Fatalf("found %s", got)
+	servertest.Run(t, func(t *testing.T) {
+		s := servertest.Start(t, 1)
+		c, other := s.Dial(), s.Dial()
+		fillKeys(c, 500)
+		c.Want("hset e:1 n 1", "1")
+		c.Want("acl setuser other on nopass ~e:* +@all", "OK")
+		c.Want("ft.create i prefix 1 d: schema n numeric", "OK")
+		found(c, "i", "*")
+		cursor := c.Line("ft.aggregate i * load 1 @n withcursor count 1").Elems[1].Int
+		other.Want("auth other x", "OK")
+		c.Want("ft.create i replace prefix 1 e: schema n numeric", "OK")
+		const denied = "-NOPERM User does not have the required permissions to query the index"
+		other.Await("the new index", func() bool {
+			r := other.Do("FT.SEARCH", "i", "*", "NOCONTENT")
+			if got := servertest.Flat(r); got != denied && got != "*[:1 $e:1 ]" {
+				t.Fatalf("found %s", got)
+			}
+			return r.Type != resp.TypeError
+		})
+		other.Want(fmt.Sprint("ft.cursor read i ", cursor), fmt.Sprint("-Cursor not found, id: ", cursor))
+		// The cursor's owner can read it to the end, although the index was replaced.
+		rows := 1
+		for id := cursor; id != 0; {
+			r := c.Do("FT.CURSOR", "READ", "i", strconv.FormatInt(id, 10), "COUNT", "100")
+			if r.Type == resp.TypeError {
+				t.Fatal(r.Str)
+			}
+			rows += len(r.Elems[0].Elems) - 1
+			id = r.Elems[1].Int
 		}
-		return r.Type != resp.TypeError
+		if rows != 500 {
+			t.Errorf("the cursor had %d rows", rows)
+		}
 	})
-	other.Want(fmt.Sprint("ft.cursor read i ", cursor), fmt.Sprint("-Cursor not found, id: ", cursor))
-	// The cursor's owner can read it to the end, although the index was replaced.
-	rows := 1
-	for id := cursor; id != 0; {
-		r := c.Do("FT.CURSOR", "READ", "i", strconv.FormatInt(id, 10), "COUNT", "100")
-		if r.Type == resp.TypeError {
-			t.Fatal(r.Str)
-		}
-		rows += len(r.Elems[0].Elems) - 1
-		id = r.Elems[1].Int
-	}
-	if rows != 500 {
-		t.Errorf("the cursor had %d rows", rows)
-	}
 }
 
 // A server that is killed during the backfill of a replacement restarts with the new index.
 func TestReplaceSurvivesCrash(t *testing.T) {
+	testclock.Real(t) // commands must overlap with work in the background
 	for _, before := range []string{"", "bgrewriteaof"} {
 		disk := faulty.New(1)
 		legacy := servertest.StartWithAOF(t, disk)
@@ -187,37 +195,37 @@ func TestReplaceSurvivesCrash(t *testing.T) {
 // If there is not enough memory for the replacement, the old index continues to serve queries and the replacement's
 // memory is freed.
 func TestReplaceWithoutMemory(t *testing.T) {
-	if race.Enabled {
-		t.Skip("race builds keep data on the Go heap, where garbage from earlier tests counts as used memory")
-	}
-	const keys = 4000
-	c := servertest.Start(t, 1).Dial()
-	text := strings.Repeat("x", 500)
-	for i := range keys {
-		c.Send("HSET", fmt.Sprint("d:", i), "t", text, "n", "1")
-	}
-	for range keys {
-		c.Receive()
-	}
-	c.Want("ft.create i schema n numeric", "OK")
-	found(c, "i", "*")
-	used, _ := strconv.Atoi(c.InfoField("used_memory"))
-	c.Want(fmt.Sprint("config set maxmemory ", used+used/100), "OK")
-	c.Want("ft.create i replace schema t text sortable", "OK")
-	c.Await("it gives up", func() bool { return infoOf(c, "i", "indexing") == "0" })
-	info := c.Do("FT.INFO", "i").String()
-	if !strings.Contains(info, "OOM failure") || infoOf(c, "i", "replacing")+infoOf(c, "i", "num_docs") != "10" {
-		t.Errorf("FT.INFO: %s", info)
-	}
-	c.Want("ft.search i @t:xx*", "*[:0 ]")
-	c.Want(fmt.Sprint("config set maxmemory ", used+keys*200), "OK") // enough for a write, but not for the new index
-	c.Want("hset d:0 n 2", "0")
-	c.Want("ft.search i @n:[2,2] nocontent", "*[:1 $d:0 ]")
-	c.Want("ft.search i @n:[1,2] limit 0 0", fmt.Sprintf("*[:%d ]", keys))
-	c.Want("config set maxmemory 0", "OK")
-	c.Want("ft.create i replace schema t text sortable", "OK")
-	awaitReplaced(c, "i")
-	if n := strings.Count(found(c, "i", "*"), "d:"); n != keys {
-		t.Errorf("%d documents", n)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		const keys = 4000
+		c := servertest.Start(t, 1).Dial()
+		text := strings.Repeat("x", 500)
+		for i := range keys {
+			c.Send("HSET", fmt.Sprint("d:", i), "t", text, "n", "1")
+		}
+		for range keys {
+			c.Receive()
+		}
+		c.Want("ft.create i schema n numeric", "OK")
+		found(c, "i", "*")
+		used, _ := strconv.Atoi(c.InfoField("used_memory"))
+		c.Want(fmt.Sprint("config set maxmemory ", used+used/100), "OK")
+		c.Want("ft.create i replace schema t text sortable", "OK")
+		c.Await("it gives up", func() bool { return infoOf(c, "i", "indexing") == "0" })
+		info := c.Do("FT.INFO", "i").String()
+		if !strings.Contains(info, "OOM failure") || infoOf(c, "i", "replacing")+infoOf(c, "i", "num_docs") != "10" {
+			t.Errorf("FT.INFO: %s", info)
+		}
+		c.Want("ft.search i @t:xx*", "*[:0 ]")
+		// Enough for a write, but not for the new index.
+		c.Want(fmt.Sprint("config set maxmemory ", used+keys*200), "OK")
+		c.Want("hset d:0 n 2", "0")
+		c.Want("ft.search i @n:[2,2] nocontent", "*[:1 $d:0 ]")
+		c.Want("ft.search i @n:[1,2] limit 0 0", fmt.Sprintf("*[:%d ]", keys))
+		c.Want("config set maxmemory 0", "OK")
+		c.Want("ft.create i replace schema t text sortable", "OK")
+		awaitReplaced(c, "i")
+		if n := strings.Count(found(c, "i", "*"), "d:"); n != keys {
+			t.Errorf("%d documents", n)
+		}
+	})
 }

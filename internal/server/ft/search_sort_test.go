@@ -64,29 +64,36 @@ func checkSorts(t *testing.T, c *servertest.Client, write func(argv ...string)) 
 }
 
 func TestSortBySeveralFields(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	wantOK(c, "ft.create i "+sortSchema)
-	checkSorts(t, c, func(argv ...string) { c.Do(argv...) })
-	c.Want("ft.search i * sortby 2 @n @x", "-SEARCH_PROP_NOT_FOUND Property `x` not loaded nor in schema")
-	c.Want("ft.search i * sortby 2 @n g", "-SEARCH_PARSE_ARGS MISSING ASC or DESC after sort field (g)")
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		wantOK(c, "ft.create i "+sortSchema)
+		checkSorts(t, c, func(argv ...string) { c.Do(argv...) })
+		c.Want("ft.search i * sortby 2 @n @x", "-SEARCH_PROP_NOT_FOUND Property `x` not loaded nor in schema")
+		c.Want("ft.search i * sortby 2 @n g", "-SEARCH_PARSE_ARGS MISSING ASC or DESC after sort field (g)")
+	})
 }
 
 func TestSortBySeveralFieldsInCluster(t *testing.T) {
-	shards := startShards(t)
-	wantOK(shards[0].Client, "ft.create i "+sortSchema)
-	checkSorts(t, shards[0].Client, func(argv ...string) {
-		for _, n := range shards { // one of them has the slot
-			n.Do(argv...)
-		}
+	servertest.Run(t, func(t *testing.T) {
+		shards := startShards(t)
+		wantOK(shards[0].Client, "ft.create i "+sortSchema)
+		checkSorts(t, shards[0].Client, func(argv ...string) {
+			for _, n := range shards { // one of them has the slot
+				n.Do(argv...)
+			}
+		})
 	})
 }
 
 func TestSortByFieldAndDistance(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	wantOK(c, "ft.create i schema 2 numeric g tag v vector flat 6 type uint8 dim 1 distance_metric l2")
-	for _, line := range []string{"hset a g x v 3 2 1", "hset b g y v 2 2 3", "hset c g x v 1 2 2", "hset d g x v 9"} {
-		c.Line(line)
-	}
-	c.Want(`ft.search i "*=>[KNN 3 @v $q AS d]" params 2 q 0 dialect 2 nocontent sortby 3 @g desc @d`, "*[:3 $b $c $a ]")
-	c.Want("ft.search i * nocontent sortby 2 desc", "*[:4 $b $c $a $d ]") // 2 is the name of a field
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		wantOK(c, "ft.create i schema 2 numeric g tag v vector flat 6 type uint8 dim 1 distance_metric l2")
+		for _, line := range []string{"hset a g x v 3 2 1", "hset b g y v 2 2 3", "hset c g x v 1 2 2",
+			"hset d g x v 9"} {
+			c.Line(line)
+		}
+		c.Want(`ft.search i "*=>[KNN 3 @v $q AS d]" params 2 q 0 dialect 2 nocontent sortby 3 @g desc @d`, "*[:3 $b $c $a ]")
+		c.Want("ft.search i * nocontent sortby 2 desc", "*[:4 $b $c $a $d ]") // 2 is the name of a field
+	})
 }

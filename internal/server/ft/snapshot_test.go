@@ -10,6 +10,7 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // createAccounts creates n documents whose field sum is 100. Only a:0 has the mark.
@@ -29,6 +30,7 @@ func createAccounts(c *servertest.Client, n int) {
 // Writers move an amount and a mark between two documents, or a document between two keys. No search sees an
 // intermediate state.
 func TestSearchesSeeWholeTransactions(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	const script = `redis.call('hset', KEYS[1], 'mark', 'no') redis.call('hincrby', KEYS[1], 'sum', -7)
 		redis.call('hincrby', KEYS[2], 'sum', 7) redis.call('hset', KEYS[2], 'mark', 'yes')`
 	writers := map[string]func(from, to string) [][]string{
@@ -103,78 +105,87 @@ func checkAccounts(t *testing.T, c *servertest.Client, n int) {
 }
 
 func TestSearchSeesItsOwnTransaction(t *testing.T) {
-	c := servertest.Start(t, 2).Dial()
-	createAccounts(c, 3)
-	c.Want("multi", "OK")
-	c.Want("hincrby a:0 sum 5", "QUEUED")
-	c.Want("del a:1 a:2", "QUEUED")
-	c.Want("ft.aggregate i * groupby 0 reduce sum 1 @sum as s", "QUEUED")
-	c.Want("exec", "*[:105 :2 *[:1 *[$s $105 ] ] ]")
-	c.Want(`eval "redis.call('hset','a:0','sum',1) return redis.call('ft.search','i','@sum:[1 1]','return',1,'sum')" 0`,
-		"*[:1 $a:0 *[$sum $1 ] ]")
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 2).Dial()
+		createAccounts(c, 3)
+		c.Want("multi", "OK")
+		c.Want("hincrby a:0 sum 5", "QUEUED")
+		c.Want("del a:1 a:2", "QUEUED")
+		c.Want("ft.aggregate i * groupby 0 reduce sum 1 @sum as s", "QUEUED")
+		c.Want("exec", "*[:105 :2 *[:1 *[$s $105 ] ] ]")
+		c.Want(`eval "redis.call('hset','a:0','sum',1) `+
+			`return redis.call('ft.search','i','@sum:[1 1]','return',1,'sum')" 0`,
+			"*[:1 $a:0 *[$sum $1 ] ]")
+	})
 }
 
 func TestCursorKeepsItsSnapshot(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	createAccounts(c, 3)
-	id := c.Line("ft.aggregate i * load 3 @__key @sum @mark withcursor count 1").Elems[1].Int
-	c.Want("del a:2", "1")
-	c.Want("hset a:0 sum 1 mark Other", "0")
-	rows := c.Line(fmt.Sprint("ft.cursor read i ", id, " count 5")).Elems[0].Elems[1:]
-	if got, want := fmt.Sprint(rows), `[["__key" "a:2" "sum" "100" "mark" "no"] `+
-		`["__key" "a:0" "sum" "100" "mark" "yes"]]`; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		createAccounts(c, 3)
+		id := c.Line("ft.aggregate i * load 3 @__key @sum @mark withcursor count 1").Elems[1].Int
+		c.Want("del a:2", "1")
+		c.Want("hset a:0 sum 1 mark Other", "0")
+		rows := c.Line(fmt.Sprint("ft.cursor read i ", id, " count 5")).Elems[0].Elems[1:]
+		if got, want := fmt.Sprint(rows), `[["__key" "a:2" "sum" "100" "mark" "no"] `+
+			`["__key" "a:0" "sum" "100" "mark" "yes"]]`; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+	})
 }
 
 // Doc values are formatted exactly like values read from keys. Requesting a field outside the schema makes FT.SEARCH
 // read the keys, and makes FT.AGGREGATE format and parse the values.
 func TestDocValuesEqualKeys(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	c.Want("ft.create h schema n numeric n as ns numeric sortable t tag t as ts tag sortable "+
-		"t as x text sortable", "OK")
-	c.Want("ft.create j on json schema $.n as n numeric $.n as ns numeric sortable $.t as t tag "+
-		"$.t as ts tag sortable $.x[*] as x text sortable", "OK")
-	numbers := strings.Fields("5 5.0 -0.0 1.50 1e3 0.1234567890123456 1234567890123.5 9007199254740993 1e300 -2.5e-9")
-	texts := []string{"", "red", "Red, New York ", "Straße", "[1]", `"`}
-	for i, n := range numbers {
-		c.Do("HSET", fmt.Sprint("h:", i), "n", n, "t", texts[i%len(texts)])
-		c.Do("JSON.SET", fmt.Sprint("j:", i), "$", fmt.Sprintf(`{"n":%s,"t":%q,"x":[%[2]q]}`, n, texts[i%len(texts)]))
-	}
-	c.Want("hset h:none other 1", "1")
-	for i, doc := range []string{`{}`, `{"n":null,"t":null,"x":[null]}`, `{"n":[],"t":[],"x":[]}`, `{"t":true}`,
-		`{"n":[2,1.0],"t":["b","A"],"x":["b","A"]}`, `{"n":[null,3],"t":[null,"c"],"x":[null,"c"]}`} {
-		c.Do("JSON.SET", fmt.Sprint("k:", i), "$", doc)
-	}
-	compare := func() {
-		for _, format := range []string{
-			"ft.search %s * limit 0 99 dialect %d return %d n ns t ts x %s",
-			"ft.search %s * limit 0 99 sortby t withsortkeys dialect %d return %d n ns t ts x %s",
-			"ft.search %s * limit 0 99 sortby ns withsortkeys dialect %d return %d n ns t ts x %s",
-			"ft.aggregate %s * dialect %d load %d n ns t ts x %s",
-		} {
-			for _, index := range []string{"h", "j"} {
-				for _, dialect := range []int{2, 3} {
-					want := c.Line(fmt.Sprintf(format, index, dialect, 6, "absent"))
-					if len(want.Elems) < len(numbers) {
-						t.Fatalf("%s: got %s", format, want)
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		c.Want("ft.create h schema n numeric n as ns numeric sortable t tag t as ts tag sortable "+
+			"t as x text sortable", "OK")
+		c.Want("ft.create j on json schema $.n as n numeric $.n as ns numeric sortable $.t as t tag "+
+			"$.t as ts tag sortable $.x[*] as x text sortable", "OK")
+		numbers := strings.Fields(
+			"5 5.0 -0.0 1.50 1e3 0.1234567890123456 1234567890123.5 9007199254740993 1e300 -2.5e-9")
+		texts := []string{"", "red", "Red, New York ", "Straße", "[1]", `"`}
+		for i, n := range numbers {
+			c.Do("HSET", fmt.Sprint("h:", i), "n", n, "t", texts[i%len(texts)])
+			c.Do("JSON.SET", fmt.Sprint("j:", i), "$",
+				fmt.Sprintf(`{"n":%s,"t":%q,"x":[%[2]q]}`, n, texts[i%len(texts)]))
+		}
+		c.Want("hset h:none other 1", "1")
+		for i, doc := range []string{`{}`, `{"n":null,"t":null,"x":[null]}`, `{"n":[],"t":[],"x":[]}`, `{"t":true}`,
+			`{"n":[2,1.0],"t":["b","A"],"x":["b","A"]}`, `{"n":[null,3],"t":[null,"c"],"x":[null,"c"]}`} {
+			c.Do("JSON.SET", fmt.Sprint("k:", i), "$", doc)
+		}
+		compare := func() {
+			for _, format := range []string{
+				"ft.search %s * limit 0 99 dialect %d return %d n ns t ts x %s",
+				"ft.search %s * limit 0 99 sortby t withsortkeys dialect %d return %d n ns t ts x %s",
+				"ft.search %s * limit 0 99 sortby ns withsortkeys dialect %d return %d n ns t ts x %s",
+				"ft.aggregate %s * dialect %d load %d n ns t ts x %s",
+			} {
+				for _, index := range []string{"h", "j"} {
+					for _, dialect := range []int{2, 3} {
+						want := c.Line(fmt.Sprintf(format, index, dialect, 6, "absent"))
+						if len(want.Elems) < len(numbers) {
+							t.Fatalf("%s: got %s", format, want)
+						}
+						c.Want(fmt.Sprintf(format, index, dialect, 5, ""), servertest.Flat(want))
 					}
-					c.Want(fmt.Sprintf(format, index, dialect, 5, ""), servertest.Flat(want))
 				}
 			}
 		}
-	}
-	compare()
-	for _, index := range []string{"h", "j"} { // a deletion and a forced GC flush and merge the segments
-		c.Do("DEL", index+":1")
-		c.Want("_ft.debug gc_forceinvoke "+index, "DONE")
-	}
-	compare()
+		compare()
+		for _, index := range []string{"h", "j"} { // a deletion and a forced GC flush and merge the segments
+			c.Do("DEL", index+":1")
+			c.Want("_ft.debug gc_forceinvoke "+index, "DONE")
+		}
+		compare()
 
-	// These changes do not affect the inverted index.
-	c.Want("json.set j:0 $.n 5.0", "OK")
-	c.Want("json.set k:0 $.t null", "OK")
-	compare()
+		// These changes do not affect the inverted index.
+		c.Want("json.set j:0 $.n 5.0", "OK")
+		c.Want("json.set k:0 $.t null", "OK")
+		compare()
+	})
 }
 
 func BenchmarkSum(b *testing.B) {

@@ -8,6 +8,7 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // want checks the reply to a command. Arrays are written in brackets, and other values without their types.
@@ -41,38 +42,42 @@ func start(t *testing.T) (*servertest.Server, *servertest.Client) {
 }
 
 func TestReplies(t *testing.T) {
-	_, c := start(t)
-	for _, test := range [][2]string{
-		{"TS.QUERYINDEX kind=(disk,cpu) host!=y", "[a c]"},
-		{"TS.QUERYLABELS LABELS", "[host kind]"},
-		{"TS.QUERYLABELS VALUES host FILTER kind=disk", "[x]"},
-		{"TS.MGET FILTER host=x", "[[a [] [20 2]] [c [] []]]"},
-		{"TS.MGET WITHLABELS FILTER host=y", "[[b [[kind cpu] [host y]] [30 7]]]"},
-		{"TS.MRANGE 15 + SELECTED_LABELS HOST FILTER kind=cpu", "[[a [[host x]] [[20 2]]] [b [[host y]] [[20 5] [30 7]]]]"},
-		{"TS.MREVRANGE - + COUNT 1 FILTER kind=cpu", "[[a [] [[20 2]]] [b [] [[30 7]]]]"},
-		{"TS.MRANGE - + EXCLUDEEMPTY AGGREGATION min,max 100 FILTER host=x", "[[a [] [[0 1 2]]]]"},
-		{"TS.MRANGE - + FILTER kind=cpu GROUPBY kind REDUCE sum", "[[kind=cpu [] [[10 1] [20 7] [30 7]]]]"},
-		{"TS.MREVRANGE - + COUNT 2 WITHLABELS FILTER kind=cpu GROUPBY kind REDUCE count",
-			"[[kind=cpu [[kind cpu] [__reducer__ count] [__source__ a,b]] [[30 1] [20 2]]]]"},
-		{"TS.MRANGE - + FILTER kind=cpu GROUPBY absent REDUCE sum", "[]"},
-		{"TS.MRANGE - + FILTER kind=cpu GROUPBY kind REDUCE last", "ERR TSDB: Invalid reducer type"},
-		{"TS.MRANGE - + FILTER kind=cpu GROUPBY kind", "ERR wrong number of arguments for 'ts.mrange' command"},
-		{"TS.MRANGE - + FILTER", "ERR TSDB: missing labels for filter argument"},
-		{"TS.MGET FILTER kind!=cpu", "ERR TSDB: please provide at least one matcher"},
-		{"TS.QUERYLABELS NAMES", "ERR TSDB: unknown subtype, must be one of LABELS|VALUES"},
-	} {
-		want(c, test[0], test[1])
-	}
+	servertest.Run(t, func(t *testing.T) {
+		_, c := start(t)
+		for _, test := range [][2]string{
+			{"TS.QUERYINDEX kind=(disk,cpu) host!=y", "[a c]"},
+			{"TS.QUERYLABELS LABELS", "[host kind]"},
+			{"TS.QUERYLABELS VALUES host FILTER kind=disk", "[x]"},
+			{"TS.MGET FILTER host=x", "[[a [] [20 2]] [c [] []]]"},
+			{"TS.MGET WITHLABELS FILTER host=y", "[[b [[kind cpu] [host y]] [30 7]]]"},
+			{"TS.MRANGE 15 + SELECTED_LABELS HOST FILTER kind=cpu", "[[a [[host x]] [[20 2]]] [b [[host y]] [[20 5] [30 7]]]]"},
+			{"TS.MREVRANGE - + COUNT 1 FILTER kind=cpu", "[[a [] [[20 2]]] [b [] [[30 7]]]]"},
+			{"TS.MRANGE - + EXCLUDEEMPTY AGGREGATION min,max 100 FILTER host=x", "[[a [] [[0 1 2]]]]"},
+			{"TS.MRANGE - + FILTER kind=cpu GROUPBY kind REDUCE sum", "[[kind=cpu [] [[10 1] [20 7] [30 7]]]]"},
+			{"TS.MREVRANGE - + COUNT 2 WITHLABELS FILTER kind=cpu GROUPBY kind REDUCE count",
+				"[[kind=cpu [[kind cpu] [__reducer__ count] [__source__ a,b]] [[30 1] [20 2]]]]"},
+			{"TS.MRANGE - + FILTER kind=cpu GROUPBY absent REDUCE sum", "[]"},
+			{"TS.MRANGE - + FILTER kind=cpu GROUPBY kind REDUCE last", "ERR TSDB: Invalid reducer type"},
+			{"TS.MRANGE - + FILTER kind=cpu GROUPBY kind", "ERR wrong number of arguments for 'ts.mrange' command"},
+			{"TS.MRANGE - + FILTER", "ERR TSDB: missing labels for filter argument"},
+			{"TS.MGET FILTER kind!=cpu", "ERR TSDB: please provide at least one matcher"},
+			{"TS.QUERYLABELS NAMES", "ERR TSDB: unknown subtype, must be one of LABELS|VALUES"},
+		} {
+			want(c, test[0], test[1])
+		}
+	})
 }
 
 func TestLatest(t *testing.T) {
-	_, c := start(t)
-	want(c, "TS.CREATE hourly LABELS kind sum", "OK")
-	want(c, "TS.CREATERULE c hourly AGGREGATION sum 100", "OK")
-	want(c, "TS.MADD c 1 1 c 101 2 c 102 3", "[1 101 102]")
-	want(c, "TS.MGET FILTER kind=sum", "[[hourly [] [0 1]]]")
-	want(c, "TS.MGET LATEST FILTER kind=sum", "[[hourly [] [100 5]]]")
-	want(c, "TS.MRANGE - + LATEST FILTER kind=sum", "[[hourly [] [[0 1] [100 5]]]]")
+	servertest.Run(t, func(t *testing.T) {
+		_, c := start(t)
+		want(c, "TS.CREATE hourly LABELS kind sum", "OK")
+		want(c, "TS.CREATERULE c hourly AGGREGATION sum 100", "OK")
+		want(c, "TS.MADD c 1 1 c 101 2 c 102 3", "[1 101 102]")
+		want(c, "TS.MGET FILTER kind=sum", "[[hourly [] [0 1]]]")
+		want(c, "TS.MGET LATEST FILTER kind=sum", "[[hourly [] [100 5]]]")
+		want(c, "TS.MRANGE - + LATEST FILTER kind=sum", "[[hourly [] [[0 1] [100 5]]]]")
+	})
 }
 
 // TestIndexFollowsKeys runs every kind of command that gives a key a series or takes it away.
@@ -103,68 +108,78 @@ func TestIndexFollowsKeys(t *testing.T) {
 		"CONFIG SET maxmemory-policy allkeys-random maxmemory-eviction-tenacity 100 maxmemory 1; PING": "[]",
 	} {
 		t.Run(commands, func(t *testing.T) {
-			_, c := start(t)
-			for line := range strings.SplitSeq(commands, "; ") {
-				if v := c.Line(line); v.IsError() {
-					t.Fatal(v)
+			servertest.Run(t, func(t *testing.T) {
+				_, c := start(t)
+				for line := range strings.SplitSeq(commands, "; ") {
+					if v := c.Line(line); v.IsError() {
+						t.Fatal(v)
+					}
 				}
-			}
-			want(c, "TS.QUERYINDEX host=x", keys)
+				want(c, "TS.QUERYINDEX host=x", keys)
+			})
 		})
 	}
 }
 
 func TestRestoreAndMemory(t *testing.T) {
-	ts, c := start(t)
-	c.Do("RESTORE", "b", "0", c.Do("DUMP", "a").Str, "REPLACE")
-	want(c, "TS.QUERYINDEX host=x", "[a b c]")
+	servertest.Run(t, func(t *testing.T) {
+		ts, c := start(t)
+		c.Do("RESTORE", "b", "0", c.Do("DUMP", "a").Str, "REPLACE")
+		want(c, "TS.QUERYINDEX host=x", "[a b c]")
 
-	const size = 100_000
-	before := ts.Space.UsedMemory()
-	c.Do("TS.CREATE", "d", "LABELS", "long", strings.Repeat("x", size))
-	if grown := ts.Space.UsedMemory() - before; grown < 2*size {
-		t.Errorf("a label of %d bytes, with its copy in the index, counts as %d bytes", size, grown)
-	}
-	c.Do("DEL", "d")
-	if left := ts.Space.UsedMemory() - before; left > size/10 {
-		t.Errorf("%d bytes are left after DEL", left)
-	}
+		const size = 100_000
+		before := ts.Space.UsedMemory()
+		c.Do("TS.CREATE", "d", "LABELS", "long", strings.Repeat("x", size))
+		if grown := ts.Space.UsedMemory() - before; grown < 2*size {
+			t.Errorf("a label of %d bytes, with its copy in the index, counts as %d bytes", size, grown)
+		}
+		c.Do("DEL", "d")
+		if left := ts.Space.UsedMemory() - before; left > size/10 {
+			t.Errorf("%d bytes are left after DEL", left)
+		}
+	})
 }
 
 func TestPermissions(t *testing.T) {
-	ts, admin := start(t)
-	admin.Want("ACL SETUSER u on nopass +@all ~a %W~b", "OK")
-	c := ts.Dial()
-	want(c, "AUTH u any", "OK")
-	want(c, "TS.QUERYINDEX kind=(cpu,disk)", "[a]")
-	want(c, "TS.QUERYLABELS VALUES host", "[x]")
-	want(c, "TS.MGET FILTER kind=cpu", "[[a [] [20 2]]]")
-	want(c, "TS.MRANGE 20 20 FILTER kind=cpu GROUPBY kind REDUCE sum", "[[kind=cpu [] [[20 2]]]]")
+	servertest.Run(t, func(t *testing.T) {
+		ts, admin := start(t)
+		admin.Want("ACL SETUSER u on nopass +@all ~a %W~b", "OK")
+		c := ts.Dial()
+		want(c, "AUTH u any", "OK")
+		want(c, "TS.QUERYINDEX kind=(cpu,disk)", "[a]")
+		want(c, "TS.QUERYLABELS VALUES host", "[x]")
+		want(c, "TS.MGET FILTER kind=cpu", "[[a [] [20 2]]]")
+		want(c, "TS.MRANGE 20 20 FILTER kind=cpu GROUPBY kind REDUCE sum", "[[kind=cpu [] [[20 2]]]]")
+	})
 }
 
 // TestLargeQueries compares queries that run in the background with the same queries in a transaction.
 func TestLargeQueries(t *testing.T) {
-	_, c := start(t)
-	c.Do("EVAL", `for i = 1, 3000 do redis.call('TS.ADD', 's' .. i, i % 7, i, 'LABELS', 'kind', 'many', 'n', i % 5) end
+	servertest.Run(t, func(t *testing.T) {
+		_, c := start(t)
+		c.Do("EVAL", `for i = 1, 3000 do
+			redis.call('TS.ADD', 's' .. i, i % 7, i, 'LABELS', 'kind', 'many', 'n', i % 5) end
 		for i = 100, 99999 do redis.call('TS.ADD', 'a', i, i % 11) end`, "0")
-	for _, line := range []string{
-		"TS.QUERYINDEX kind=many",
-		"TS.QUERYLABELS VALUES n",
-		"TS.MGET WITHLABELS FILTER kind=many",
-		"TS.MRANGE - + FILTER kind=many GROUPBY n REDUCE avg",
-		"TS.MREVRANGE - + AGGREGATION avg 1000 FILTER kind=cpu",
-	} {
-		got := c.Line(line)
-		want(c, "MULTI", "OK")
-		want(c, line, "QUEUED")
-		if inMulti := c.Do("EXEC").Elems[0]; len(got.Elems) == 0 || format(got) != format(inMulti) {
-			t.Errorf("%s: got %.200s, want %.200s", line, format(got), format(inMulti))
+		for _, line := range []string{
+			"TS.QUERYINDEX kind=many",
+			"TS.QUERYLABELS VALUES n",
+			"TS.MGET WITHLABELS FILTER kind=many",
+			"TS.MRANGE - + FILTER kind=many GROUPBY n REDUCE avg",
+			"TS.MREVRANGE - + AGGREGATION avg 1000 FILTER kind=cpu",
+		} {
+			got := c.Line(line)
+			want(c, "MULTI", "OK")
+			want(c, line, "QUEUED")
+			if inMulti := c.Do("EXEC").Elems[0]; len(got.Elems) == 0 || format(got) != format(inMulti) {
+				t.Errorf("%s: got %.200s, want %.200s", line, format(got), format(inMulti))
+			}
 		}
-	}
+	})
 }
 
 // TestSwapDuringQuery checks that a background query never combines the series of two databases.
 func TestSwapDuringQuery(t *testing.T) {
+	testclock.Real(t) // commands must overlap with work in the background
 	ts, c := start(t)
 	for db := range 2 {
 		c.Line(fmt.Sprint("SELECT ", db))
@@ -184,16 +199,19 @@ func TestSwapDuringQuery(t *testing.T) {
 }
 
 func TestReplyLimit(t *testing.T) {
-	_, c := start(t)
-	c.Do("CONFIG", "SET", "client-output-buffer-limit", "normal 100kb 0 0")
-	want(c, "TS.ADD a 100000 1", "100000")
-	if v := c.Line("TS.MRANGE - + AGGREGATION sum 1 EMPTY FILTER kind=cpu"); !strings.Contains(v.Str, "too large") {
-		t.Errorf("got %.100s, want an error", servertest.Flat(v))
-	}
+	servertest.Run(t, func(t *testing.T) {
+		_, c := start(t)
+		c.Do("CONFIG", "SET", "client-output-buffer-limit", "normal 100kb 0 0")
+		want(c, "TS.ADD a 100000 1", "100000")
+		if v := c.Line("TS.MRANGE - + AGGREGATION sum 1 EMPTY FILTER kind=cpu"); !strings.Contains(v.Str, "too large") {
+			t.Errorf("got %.100s, want an error", servertest.Flat(v))
+		}
+	})
 }
 
 // TestSmallQueriesSeeOneInstant checks that TS.MGET never sees half of a TS.MADD.
 func TestSmallQueriesSeeOneInstant(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	ts, c := start(t)
 	writer := ts.Dial()
 	add := func(time int) { writer.Line(fmt.Sprintf("TS.MADD a %d 1 b %[1]d 1", time)) }

@@ -14,6 +14,7 @@ import (
 	"vermilion/internal/server"
 	"vermilion/internal/server/scripting"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // The tests in this file replace the analysis of scripts with one that accepts everything, and check that the server
@@ -112,59 +113,66 @@ func outcome(c *servertest.Client, commands ...[]string) (reply, digest string) 
 // TestOverreachingScripts compares scripts that need more than their locks with a server that runs all scripts
 // exclusively. The results differ only if the script has already written: then it ends before the offending command.
 func TestOverreachingScripts(t *testing.T) {
-	c := servertest.Start(t, 2, acceptAll).Dial()
-	reference := servertest.Start(t, 1, (&gateCounter{disabled: true}).install).Dial()
-	same := func(code string, commands ...[]string) {
-		t.Helper()
-		got, gotData := outcome(c, commands...)
-		want, wantData := outcome(reference, commands...)
-		if got != want || gotData != wantData {
-			t.Errorf("%s: %s: got %s with data %s, want %s with %s", commands[0][0], code, got, gotData, want, wantData)
-		}
-	}
-	_, afterWrite := outcome(reference, []string{"INCR", "own"})
-	for _, expression := range overreaching {
-		for _, wrapper := range wrappers {
-			code := fmt.Sprintf(wrapper, expression)
-			invocations(reference, code)
-			for _, command := range invocations(c, code) {
-				same(code, command)
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 2, acceptAll).Dial()
+		reference := servertest.Start(t, 1, (&gateCounter{disabled: true}).install).Dial()
+		same := func(code string, commands ...[]string) {
+			t.Helper()
+			got, gotData := outcome(c, commands...)
+			want, wantData := outcome(reference, commands...)
+			if got != want || gotData != wantData {
+				t.Errorf("%s: %s: got %s with data %s, want %s with %s", commands[0][0], code, got, gotData, want,
+					wantData)
 			}
-			code = writeKey + code
-			invocations(reference, code)
-			for _, command := range invocations(c, code) {
-				if reply, data := outcome(c, command); !strings.Contains(reply, stopped) || data != afterWrite {
-					t.Errorf("%s: %s: got %s with data %s, want only the first write", command[0], code, reply, data)
+		}
+		_, afterWrite := outcome(reference, []string{"INCR", "own"})
+		for _, expression := range overreaching {
+			for _, wrapper := range wrappers {
+				code := fmt.Sprintf(wrapper, expression)
+				invocations(reference, code)
+				for _, command := range invocations(c, code) {
+					same(code, command)
 				}
-				same(code, []string{"MULTI"}, command, []string{"EXEC"})
+				code = writeKey + code
+				invocations(reference, code)
+				for _, command := range invocations(c, code) {
+					if reply, data := outcome(c, command); !strings.Contains(reply, stopped) || data != afterWrite {
+						t.Errorf("%s: %s: got %s with data %s, want only the first write", command[0], code, reply,
+							data)
+					}
+					same(code, []string{"MULTI"}, command, []string{"EXEC"})
+				}
 			}
 		}
-	}
+	})
 }
 
 // TestMisjudgedScriptHasEachEffectOnce checks that a message, and a change to a library's variable, are neither
 // repeated nor lost when a key-scoped run is abandoned.
 func TestMisjudgedScriptHasEachEffectOnce(t *testing.T) {
-	ts := servertest.Start(t, 2, acceptAll)
-	clients, subscriber := onEachLoop(ts), ts.Dial()
-	subscriber.Do("SUBSCRIBE", "c")
-	clients[0].Do("EVAL", "redis.call('publish', 'c', 'first') redis.call('dbsize')", "0")
-	clients[0].Do("EVAL", "redis.call('dbsize') redis.call('publish', 'c', 'second')", "0")
-	clients[0].Do("PUBLISH", "c", "end")
-	for _, want := range []string{"first", "second", "end"} {
-		if got := subscriber.Receive().Elems[2].Str; got != want {
-			t.Errorf("got the message %s, want %s", got, want)
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 2, acceptAll)
+		clients, subscriber := onEachLoop(ts), ts.Dial()
+		subscriber.Do("SUBSCRIBE", "c")
+		clients[0].Do("EVAL", "redis.call('publish', 'c', 'first') redis.call('dbsize')", "0")
+		clients[0].Do("EVAL", "redis.call('dbsize') redis.call('publish', 'c', 'second')", "0")
+		clients[0].Do("PUBLISH", "c", "end")
+		for _, want := range []string{"first", "second", "end"} {
+			if got := subscriber.Receive().Elems[2].Str; got != want {
+				t.Errorf("got the message %s, want %s", got, want)
+			}
 		}
-	}
-	loadFunction(clients[0], "local n = 0", "n = n + 1 return n")
-	for i := range 4 {
-		clients[i%2].Want("FCALL f 0", strconv.Itoa(i+1))
-	}
+		loadFunction(clients[0], "local n = 0", "n = n + 1 return n")
+		for i := range 4 {
+			clients[i%2].Want("FCALL f 0", strconv.Itoa(i+1))
+		}
+	})
 }
 
 // TestConcurrentOverreachingScripts runs scripts on all event loops that update the same undeclared keys. An access
 // without a lock would lose an update or corrupt a list.
 func TestConcurrentOverreachingScripts(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	const rounds = 150
 	const update = `for i = 1, 50 do redis.call('rpush', 'shared:' .. i, KEYS[1]) redis.call('incr', 'count') end
 		for i = 1, 50 do assert(redis.call('lpop', 'shared:' .. i) == KEYS[1]) end`
@@ -240,6 +248,7 @@ func wantKillable(c, other *servertest.Client, command []string) {
 
 // TestEndlessScripts checks that an endless script can be killed if it has not written, and otherwise ends by itself.
 func TestEndlessScripts(t *testing.T) {
+	testclock.Real(t) // a slow script would stop the simulated clock
 	clients := onEachLoop(servertest.Start(t, 2, acceptAll, quickStop))
 	c := clients[0]
 	for _, code := range endless {
@@ -264,6 +273,7 @@ func TestEndlessScripts(t *testing.T) {
 
 // TestHostileScriptsOnRaftLeader checks that the nodes of a group keep the same data, and that the leader stays usable.
 func TestHostileScriptsOnRaftLeader(t *testing.T) {
+	testclock.Real(t) // a slow script would stop the simulated clock
 	var nodes []*servertest.Client
 	group := servertest.StartGroup(t, func(_ int, s *server.Server) {
 		acceptAll(s)

@@ -16,6 +16,7 @@ import (
 	"vermilion/internal/server"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // gateCounter counts the script commands that close the gate.
@@ -49,55 +50,58 @@ func loadFunction(c *servertest.Client, prelude, body string) {
 
 // TestGateClosures checks which scripts close the gate, both with EVAL and as functions.
 func TestGateClosures(t *testing.T) {
-	var gate gateCounter
-	// A script also closes the gate if the cron holds a stripe that it needs.
-	c := servertest.Start(t, 2, gate.install, servertest.PauseCron).Dial()
-	c.Do("EVAL", "for i = 1, 5000 do redis.call('zadd', KEYS[1], i, i) end", "1", "large")
-	for _, test := range []struct {
-		name, key, code string
-		closes          bool
-	}{
-		{"lock", "a", `local function free() for _, k in ipairs(KEYS) do if redis.call('exists', k) == 1 then
+	servertest.Run(t, func(t *testing.T) {
+		var gate gateCounter
+		// A script also closes the gate if the cron holds a stripe that it needs.
+		c := servertest.Start(t, 2, gate.install, servertest.PauseCron).Dial()
+		c.Do("EVAL", "for i = 1, 5000 do redis.call('zadd', KEYS[1], i, i) end", "1", "large")
+		for _, test := range []struct {
+			name, key, code string
+			closes          bool
+		}{
+			{"lock", "a", `local function free() for _, k in ipairs(KEYS) do if redis.call('exists', k) == 1 then
 			return false end end return true end
 			if free() then redis.call('set', KEYS[1], ARGV[1], 'px', 1) end`, false},
-		{"fixed window", "b", `local key = KEYS[1] .. ':' .. math.floor(redis.call('time')[1] / 60)
+			{"fixed window", "b", `local key = KEYS[1] .. ':' .. math.floor(redis.call('time')[1] / 60)
 			if redis.call('incr', key) == 1 then redis.call('expire', key, 60) end`, false},
-		{"sliding window", "c", `local function call(name, ...) return redis.call(name, KEYS[1], ...) end
+			{"sliding window", "c", `local function call(name, ...) return redis.call(name, KEYS[1], ...) end
 			call('zremrangebyscore', 0, 1) call('zadd', 2, call('zcard')) call('pexpire', 1000)`, false},
-		{"job queue", "d", `local rcall = redis.call local id = rcall('incr', KEYS[1])
+			{"job queue", "d", `local rcall = redis.call local id = rcall('incr', KEYS[1])
 			rcall('hset', 'job:' .. id, 'data', cjson.encode(ARGV)) rcall('lpush', 'wait', id)
 			rcall('xadd', 'events', 'maxlen', '~', 100, '*', 'id', id)`, false},
-		{"scheduler on a large value", "large", `local jobs = redis.call('zrange', KEYS[1], '-inf', 99, 'byscore', 'limit', 0, 1)
+			{"scheduler on a large value", "large", `local jobs = redis.call('zrange', KEYS[1], '-inf', 99, 'byscore', 'limit', 0, 1)
 			if jobs[1] then redis.call('zrem', KEYS[1], jobs[1]) return jobs[1] end`, false},
-		{"read of a large value", "large", "return pcall(redis.call, 'zcard', KEYS[1])", false},
-		{"failed command", "large", "return pcall(redis.call, 'get', KEYS[1])", false},
-		{"write to a large value", "large", "return pcall(redis.call, 'zpopmax', KEYS[1])", true},
-		{"global command", "e", "redis.call('incr', KEYS[1]) return redis.call('dbsize')", true},
-		{"SORT with a pattern", "f", "return redis.call('sort', KEYS[1], 'by', 'w*')", true},
-		{"long loop", "f", "for i = 1, 500000 do end", true},
-		{"random numbers", "f", "return math.random(5)", true},
-		{"cjson settings", "f", "return cjson.encode_max_depth(500)", true},
-	} {
-		loadFunction(c, "", test.code)
-		for _, call := range [][2]string{{"EVAL", test.code}, {"FCALL", "f"}} {
-			gate.closures.Store(0)
-			const runs = 5
-			for range runs {
-				if v := c.Do(call[0], call[1], "1", test.key, "x"); v.IsError() {
-					t.Fatalf("%s: %s", test.name, v)
+			{"read of a large value", "large", "return pcall(redis.call, 'zcard', KEYS[1])", false},
+			{"failed command", "large", "return pcall(redis.call, 'get', KEYS[1])", false},
+			{"write to a large value", "large", "return pcall(redis.call, 'zpopmax', KEYS[1])", true},
+			{"global command", "e", "redis.call('incr', KEYS[1]) return redis.call('dbsize')", true},
+			{"SORT with a pattern", "f", "return redis.call('sort', KEYS[1], 'by', 'w*')", true},
+			{"long loop", "f", "for i = 1, 500000 do end", true},
+			{"random numbers", "f", "return math.random(5)", true},
+			{"cjson settings", "f", "return cjson.encode_max_depth(500)", true},
+		} {
+			loadFunction(c, "", test.code)
+			for _, call := range [][2]string{{"EVAL", test.code}, {"FCALL", "f"}} {
+				gate.closures.Store(0)
+				const runs = 5
+				for range runs {
+					if v := c.Do(call[0], call[1], "1", test.key, "x"); v.IsError() {
+						t.Fatalf("%s: %s", test.name, v)
+					}
+				}
+				if n := gate.closures.Load(); (test.closes && n != runs) || (!test.closes && n != 0) {
+					t.Errorf("%s, %s: %d closures in %d runs", test.name, call[0], n, runs)
 				}
 			}
-			if n := gate.closures.Load(); (test.closes && n != runs) || (!test.closes && n != 0) {
-				t.Errorf("%s, %s: %d closures in %d runs", test.name, call[0], n, runs)
-			}
 		}
-	}
+	})
 }
 
 // rollbackTrace runs scripts that are abandoned after they have written, and returns everything that can be observed.
 func rollbackTrace(t *testing.T, gate *gateCounter) string {
 	var log bytes.Buffer
 	ts := servertest.Start(t, 1, gate.install, servertest.PauseCron, func(s *server.Server) {
+		s.Cfg.Journal = false // it would replace the hook
 		s.Space.Hooks.Log = func(_ *keyspace.Worker, _ int, argv ...[]byte) { fmt.Fprintf(&log, "%s\n", argv) }
 	})
 	c, subscriber, waiter := ts.Dial(), ts.Dial(), ts.Dial()
@@ -144,38 +148,44 @@ func rollbackTrace(t *testing.T, gate *gateCounter) string {
 // TestRollbackLeavesNoTrace compares the replies, the data, the keyspace events, the statistics and the propagated
 // commands with those of a server that runs all scripts exclusively.
 func TestRollbackLeavesNoTrace(t *testing.T) {
-	speculative := &gateCounter{}
-	got, want := rollbackTrace(t, speculative), rollbackTrace(t, &gateCounter{disabled: true})
-	if got != want {
-		t.Errorf("got:\n%s\nwant:\n%s", got, want)
-	}
-	if n := speculative.closures.Load(); n != 5 {
-		t.Errorf("%d scripts were abandoned, want 5", n)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		speculative := &gateCounter{}
+		got, want := rollbackTrace(t, speculative), rollbackTrace(t, &gateCounter{disabled: true})
+		if got != want {
+			t.Errorf("got:\n%s\nwant:\n%s", got, want)
+		}
+		if n := speculative.closures.Load(); n != 5 {
+			t.Errorf("%d scripts were abandoned, want 5", n)
+		}
+	})
 }
 
 // TestRollbackOfExpiry checks that the deletion of an expired key is propagated once if its script is rolled back.
 func TestRollbackOfExpiry(t *testing.T) {
-	var deletions atomic.Int64
-	c := servertest.Start(t, 1, func(s *server.Server) {
-		s.Space.Hooks.Log = func(_ *keyspace.Worker, _ int, argv ...[]byte) {
-			if name := string(argv[0]); name == "DEL" || name == "UNLINK" {
-				deletions.Add(1)
+	servertest.Run(t, func(t *testing.T) {
+		var deletions atomic.Int64
+		c := servertest.Start(t, 1, func(s *server.Server) {
+			s.Cfg.Journal = false // it would replace the hook
+			s.Space.Hooks.Log = func(_ *keyspace.Worker, _ int, argv ...[]byte) {
+				if name := string(argv[0]); name == "DEL" || name == "UNLINK" {
+					deletions.Add(1)
+				}
 			}
+		}).Dial()
+		c.Want("DEBUG SET-ACTIVE-EXPIRE 0", "OK")
+		c.Want("SET k v PX 1", "OK")
+		c.Want("DEBUG SLEEP 0.003", "OK")
+		c.Want(`EVAL "redis.call('get', 'k') return redis.call('dbsize')" 0`, "0")
+		if n, expired := deletions.Load(), c.InfoField("expired_keys"); n != 1 || expired != "1" {
+			t.Errorf("%d deletions were propagated and %s counted, want 1", n, expired)
 		}
-	}).Dial()
-	c.Want("DEBUG SET-ACTIVE-EXPIRE 0", "OK")
-	c.Want("SET k v PX 1", "OK")
-	c.Want("DEBUG SLEEP 0.003", "OK")
-	c.Want(`EVAL "redis.call('get', 'k') return redis.call('dbsize')" 0`, "0")
-	if n, expired := deletions.Load(), c.InfoField("expired_keys"); n != 1 || expired != "1" {
-		t.Errorf("%d deletions were propagated and %s counted, want 1", n, expired)
-	}
+	})
 }
 
 // TestConcurrentTransfers moves units between accounts on several event loops. Each script writes its declared key
 // before it accesses undeclared ones, and some then call a global command. No client may see a wrong total.
 func TestConcurrentTransfers(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	const accounts, rounds = 6, 300
 	ts := servertest.Start(t, 4)
 	admin := ts.Dial()
@@ -222,6 +232,7 @@ func TestConcurrentTransfers(t *testing.T) {
 // TestConcurrentLibraryState checks that all event loops see one instance of a library's variables, however a function
 // modifies them.
 func TestConcurrentLibraryState(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	ts := servertest.Start(t, 3)
 	clients := onEachLoop(ts)
 	for _, test := range []struct{ prelude, increment, read string }{
@@ -260,37 +271,40 @@ func TestConcurrentLibraryState(t *testing.T) {
 
 // TestLibraryChangesReachAllLoops checks that no event loop keeps running its copy of an old library.
 func TestLibraryChangesReachAllLoops(t *testing.T) {
-	var gate gateCounter
-	clients := onEachLoop(servertest.Start(t, 2, gate.install))
-	c := clients[0]
-	want := func(reply string) {
-		t.Helper()
-		for _, c := range clients {
-			if got := c.Line("FCALL F 0"); got.Str != reply {
-				t.Errorf("got %s, want %s", got, reply)
+	servertest.Run(t, func(t *testing.T) {
+		var gate gateCounter
+		clients := onEachLoop(servertest.Start(t, 2, gate.install))
+		c := clients[0]
+		want := func(reply string) {
+			t.Helper()
+			for _, c := range clients {
+				if got := c.Line("FCALL F 0"); got.Str != reply {
+					t.Errorf("got %s, want %s", got, reply)
+				}
 			}
 		}
-	}
-	loadFunction(c, "local t = {version = 'one'}", "return t.version")
-	want("one")
-	dump := c.Line("FUNCTION DUMP").Str
-	loadFunction(c, "local t = {version = 'two'}", "return t.version")
-	want("two")
-	c.Do("FUNCTION", "RESTORE", dump, "REPLACE")
-	want("one")
-	if n := gate.closures.Load(); n != 0 {
-		t.Errorf("%d calls closed the gate", n)
-	}
-	for _, line := range []string{"FUNCTION DELETE l", "FUNCTION FLUSH"} {
-		c.Want(line, "OK")
-		want("ERR Function not found")
-		c.Do("FUNCTION", "RESTORE", dump)
+		loadFunction(c, "local t = {version = 'one'}", "return t.version")
 		want("one")
-	}
+		dump := c.Line("FUNCTION DUMP").Str
+		loadFunction(c, "local t = {version = 'two'}", "return t.version")
+		want("two")
+		c.Do("FUNCTION", "RESTORE", dump, "REPLACE")
+		want("one")
+		if n := gate.closures.Load(); n != 0 {
+			t.Errorf("%d calls closed the gate", n)
+		}
+		for _, line := range []string{"FUNCTION DELETE l", "FUNCTION FLUSH"} {
+			c.Want(line, "OK")
+			want("ERR Function not found")
+			c.Do("FUNCTION", "RESTORE", dump)
+			want("one")
+		}
+	})
 }
 
 // TestSlowFunctionIsKilled checks that a function that starts speculatively can be killed.
 func TestSlowFunctionIsKilled(t *testing.T) {
+	testclock.Real(t) // a slow script would stop the simulated clock
 	ts := servertest.Start(t, 2, quickBusy)
 	c, other := ts.Dial(), ts.Dial()
 	loadFunction(c, "", "while true do redis.call('get', KEYS[1]) end")
@@ -304,31 +318,34 @@ func TestSlowFunctionIsKilled(t *testing.T) {
 
 // TestCodeCountsAsUsedMemory checks that used_memory follows the loaded scripts and functions.
 func TestCodeCountsAsUsedMemory(t *testing.T) {
-	const size = 1 << 20
-	ts := servertest.Start(t, 1)
-	c, body := ts.Dial(), "return 1 --"+strings.Repeat("x", size)+"\n"
-	used := func() (n int64) {
-		for _, bytes := range ts.Hooks.Memory {
-			n += bytes()
+	servertest.Run(t, func(t *testing.T) {
+		const size = 1 << 20
+		ts := servertest.Start(t, 1)
+		c, body := ts.Dial(), "return 1 --"+strings.Repeat("x", size)+"\n"
+		used := func() (n int64) {
+			for _, bytes := range ts.Hooks.Memory {
+				n += bytes()
+			}
+			return n
 		}
-		return n
-	}
-	before := used()
-	c.Do("SCRIPT", "LOAD", body)
-	loadFunction(c, "", body)
-	loadFunction(c, "", body)
-	if n := used() - before; n < 2*size || n > 2*size+size/10 {
-		t.Errorf("two megabytes of code count as %d bytes", n)
-	}
-	c.Want("SCRIPT FLUSH", "OK")
-	c.Want("FUNCTION FLUSH", "OK")
-	if n := used() - before; n != 0 {
-		t.Errorf("%d bytes are still counted", n)
-	}
+		before := used()
+		c.Do("SCRIPT", "LOAD", body)
+		loadFunction(c, "", body)
+		loadFunction(c, "", body)
+		if n := used() - before; n < 2*size || n > 2*size+size/10 {
+			t.Errorf("two megabytes of code count as %d bytes", n)
+		}
+		c.Want("SCRIPT FLUSH", "OK")
+		c.Want("FUNCTION FLUSH", "OK")
+		if n := used() - before; n != 0 {
+			t.Errorf("%d bytes are still counted", n)
+		}
+	})
 }
 
 // TestSlowCommandsEndSpeculation checks that the time limit applies to a script with few instructions.
 func TestSlowCommandsEndSpeculation(t *testing.T) {
+	testclock.Real(t) // a slow script would stop the simulated clock
 	var gate gateCounter
 	c := servertest.Start(t, 2, gate.install, quickBusy).Dial()
 	c.Do("SETRANGE", "k", "16000000", "x")
@@ -342,6 +359,7 @@ func TestSlowCommandsEndSpeculation(t *testing.T) {
 
 // TestInfoDuringSlowScript checks that INFO does not show the intermediate state of a suspended script.
 func TestInfoDuringSlowScript(t *testing.T) {
+	testclock.Real(t) // a slow script would stop the simulated clock
 	clients := onEachLoop(servertest.Start(t, 2, quickBusy))
 	const script = "redis.call('dbsize') redis.call('set', 't', 1) for i = 1, 5e5 do end redis.call('del', 't')"
 	var done atomic.Bool

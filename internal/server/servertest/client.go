@@ -38,7 +38,8 @@ func NewClient(t testing.TB, conn net.Conn) *Client { return &Client{t, conn, re
 // DialOracle connects to the reference Redis server.
 func DialOracle(t testing.TB, oracle *oracletest.Server) *Client {
 	t.Helper()
-	return dial(t, oracle.Do("CONFIG", "GET", "unixsocket").Elems[1].Text)
+	conn, err := net.Dial("unix", oracle.Do("CONFIG", "GET", "unixsocket").Elems[1].Text)
+	return clientOf(t, conn, err)
 }
 
 // Send sends a command, whose reply has to be received later.
@@ -116,12 +117,14 @@ func (c *Client) InfoField(name string) string {
 func (c *Client) Await(what string, ok func() bool) {
 	c.T.Helper()
 	const eagerPolls = 100
-	end := time.Now().Add(Timeout)
+	start, simulated := time.Now(), machineOf(c.T) != nil
 	for polls := 0; !ok(); polls++ {
-		if time.Now().After(end) {
+		switch waited := time.Since(start); {
+		case waited > Timeout:
 			c.T.Fatalf("timed out waiting for: %s", what)
-		}
-		if polls > eagerPolls {
+		case simulated: // only polls cost anything, so a long wait has few and is late by little
+			time.Sleep(max(waited/16, 100*time.Microsecond))
+		case polls > eagerPolls:
 			time.Sleep(time.Millisecond) // stop spinning, so that the server's low-priority background work can run
 		}
 	}

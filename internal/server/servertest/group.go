@@ -6,18 +6,7 @@ import (
 
 	"vermilion/internal/config"
 	"vermilion/internal/server"
-	"vermilion/internal/testutil/oracletest"
 )
-
-// FreePort returns an unused TCP port whose bus port is also unused.
-func FreePort(t testing.TB) int {
-	t.Helper()
-	port, err := oracletest.FreePort()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return port
-}
 
 // StartGroup starts the three nodes of a new Raft group in this process. It does not wait for an election. prepare runs
 // just before node i starts.

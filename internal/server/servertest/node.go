@@ -2,13 +2,13 @@ package servertest
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"vermilion/internal/config"
 	"vermilion/internal/protocol/layout"
 	"vermilion/internal/server"
 	"vermilion/internal/server/engine"
-	"vermilion/internal/testutil/oracletest"
 )
 
 // StartCluster starts a cluster of masters in this process, each with the given number of event loops, and waits until
@@ -17,7 +17,6 @@ import (
 func StartCluster(t testing.TB, masters, loops int, configure ...func(*config.Config)) []*Server {
 	t.Helper()
 	var nodes []*Server
-	var addresses []string
 	for range masters {
 		n := StartConfigured(t, loops, func(cfg *config.Config) {
 			cfg.ClusterEnabled = true
@@ -30,10 +29,32 @@ func StartCluster(t testing.TB, masters, loops int, configure ...func(*config.Co
 			}
 		})
 		nodes = append(nodes, n)
-		addresses = append(addresses, fmt.Sprint("127.0.0.1:", n.Cfg.Port))
 	}
-	oracletest.FormCluster(t, addresses, nil)
+	formCluster(nodes)
 	return nodes
+}
+
+// formCluster divides the slots among new cluster nodes, introduces them, and waits until each sees a working cluster.
+func formCluster(nodes []*Server) {
+	var clients []*Client
+	for i, n := range nodes {
+		c := n.Dial()
+		defer c.Conn.Close()
+		clients = append(clients, c)
+		first, last := i*layout.Slots/len(nodes), (i+1)*layout.Slots/len(nodes)-1
+		c.Want(fmt.Sprint("cluster set-config-epoch ", i+1), "OK")
+		c.Want(fmt.Sprint("cluster addslotsrange ", first, last), "OK")
+		for _, other := range nodes[:i] {
+			c.Want(fmt.Sprint("cluster meet 127.0.0.1 ", other.Cfg.Port), "OK")
+		}
+	}
+	known := fmt.Sprintf("cluster_known_nodes:%d\r", len(nodes))
+	for _, c := range clients {
+		c.Await("a cluster that works", func() bool {
+			info := c.Line("cluster info").Str
+			return strings.Contains(info, "cluster_state:ok") && strings.Contains(info, known)
+		})
+	}
 }
 
 // StartNode starts a cluster node that serves all slots.

@@ -1,6 +1,7 @@
 package servertest
 
 import (
+	"fmt"
 	"net"
 	"os"
 	"path/filepath"
@@ -8,18 +9,21 @@ import (
 	"sync"
 	"testing"
 
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
 	"vermilion/internal/server"
 	"vermilion/internal/testutil/faulty"
+	"vermilion/internal/testutil/testclock"
 )
 
-// Server is an in-process server that listens on a unix socket. It stops when its test ends.
+// Server is an in-process server. It stops when its test ends.
 type Server struct {
 	*server.Server
 	T        testing.TB
-	Socket   string // path of the unix socket
+	Socket   string // path of the unix socket, which only a server on the real clock has
 	LogFile  string // path of the log file
+	address  string // at which Connect reaches a simulated server
 	stopOnce sync.Once
 }
 
@@ -36,6 +40,9 @@ func (ts *Server) StopAfterAOFWrite() {
 
 // PauseCron is a prepare function that acts like DEBUG PAUSE-CRON 1. The command would not end a cycle that has begun.
 func PauseCron(s *server.Server) { s.Debug.PauseCron.Store(true) }
+
+// WithoutJournal is a prepare function that turns the journal off, for a test that the journal would disturb.
+func WithoutJournal(s *server.Server) { s.Cfg.Journal = false }
 
 // Start starts a server with the given number of event loops. The prepare functions run just before it starts.
 func Start(t testing.TB, loops int, prepare ...func(*server.Server)) *Server {
@@ -69,8 +76,12 @@ func StartConfigured(t testing.TB, loops int, configure func(*config.Config), pr
 // StartEmpty is like StartConfigured, but does not load data. The server replies LOADING until the test calls LoadData.
 func StartEmpty(t testing.TB, loops int, configure func(*config.Config), prepare ...func(*server.Server)) *Server {
 	t.Helper()
-	addLoops(loops)
-	t.Cleanup(func() { addLoops(-loops) })
+	m := machineOf(t)
+	if m == nil {
+		testclock.Real(t)
+		addLoops(loops)
+		t.Cleanup(func() { addLoops(-loops) })
+	}
 	dir, err := os.MkdirTemp("", "server") // TempDir's path may be too long for a socket's address
 	if err != nil {
 		t.Fatal(err)
@@ -80,9 +91,11 @@ func StartEmpty(t testing.TB, loops int, configure func(*config.Config), prepare
 	cfg.IoThreads = loops
 	cfg.IoThreadsAlwaysActive = true                // a test's load is too light to activate them
 	cfg.SearchTimeout = int(Timeout.Milliseconds()) // so that a busy machine does not change the replies
-	cfg.Port = 0
-	cfg.Save, cfg.Journal = nil, false // so that a test that sets save rules gets no other snapshots
-	cfg.Unixsocket = filepath.Join(dir, "s")
+	if m == nil {
+		cfg.Port, cfg.Unixsocket = 0, filepath.Join(dir, "s")
+	} else {
+		cfg.Port, cfg.Host.FS = FreePort(t), unsyncedDisk{fsys.OS}
+	}
 	cfg.EnableDebugCommand = config.ProtectionYes
 	cfg.Host.Getwd = func() (string, error) { return dir, nil }
 	configure(cfg)
@@ -95,9 +108,13 @@ func StartEmpty(t testing.TB, loops int, configure func(*config.Config), prepare
 	t.Cleanup(ts.Release)
 	// Many thresholds are fractions of maxmemory, so used_memory must not include the heap of earlier tests.
 	ts.Counters.StartMemory = 1
+	if m != nil {
+		ts.Embedded, ts.Ports.Net = true, m.host.NewProcess()
+	}
 	for _, f := range prepare {
 		f(ts.Server)
 	}
+	ts.address = fmt.Sprint("127.0.0.1:", cfg.Port)
 	if err := ts.Server.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -132,12 +149,21 @@ func addLoops(n int) {
 // Dial opens a connection, which is closed when the test ends. Connections are assigned to event loops round-robin.
 func (ts *Server) Dial() *Client {
 	ts.T.Helper()
-	return dial(ts.T, ts.Socket)
+	conn, err := ts.Connect()
+	return clientOf(ts.T, conn, err)
 }
 
-func dial(t testing.TB, socket string) *Client {
+// Connect is like Dial, but leaves errors and closing to the caller. Any goroutine may call it.
+func (ts *Server) Connect() (net.Conn, error) {
+	if ts.Socket != "" {
+		return net.Dial("unix", ts.Socket)
+	}
+	return DialTCP(ts.T, ts.address)
+}
+
+// clientOf returns a Client for the result of dialing, and closes it when the test ends.
+func clientOf(t testing.TB, conn net.Conn, err error) *Client {
 	t.Helper()
-	conn, err := net.Dial("unix", socket)
 	if err != nil {
 		t.Fatal(err)
 	}

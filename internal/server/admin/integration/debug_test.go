@@ -15,47 +15,51 @@ import (
 )
 
 func TestDebugProtocolRESP3(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	c.Do("HELLO", "3")
-	for name, want := range map[string]resp.Type{
-		"string": resp.TypeBulk, "integer": resp.TypeInt, "double": resp.TypeDouble, "bignum": resp.TypeBigNumber,
-		"null": resp.TypeNull, "array": resp.TypeArray, "set": resp.TypeSet, "map": resp.TypeMap, "attrib": resp.TypeBulk,
-		"verbatim": resp.TypeVerbatim, "true": resp.TypeBool, "false": resp.TypeBool, "push": resp.TypeBulk,
-		"nosuch": resp.TypeError,
-	} {
-		v := c.Do("DEBUG", "PROTOCOL", name)
-		if v.Type != want {
-			t.Errorf("%s: type %c, want %c", name, v.Type, want)
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		c.Do("HELLO", "3")
+		for name, want := range map[string]resp.Type{
+			"string": resp.TypeBulk, "integer": resp.TypeInt, "double": resp.TypeDouble, "bignum": resp.TypeBigNumber,
+			"null": resp.TypeNull, "array": resp.TypeArray, "set": resp.TypeSet, "map": resp.TypeMap, "attrib": resp.TypeBulk,
+			"verbatim": resp.TypeVerbatim, "true": resp.TypeBool, "false": resp.TypeBool, "push": resp.TypeBulk,
+			"nosuch": resp.TypeError,
+		} {
+			v := c.Do("DEBUG", "PROTOCOL", name)
+			if v.Type != want {
+				t.Errorf("%s: type %c, want %c", name, v.Type, want)
+			}
+			if name == "push" {
+				c.Receive() // the push follows the reply
+			}
 		}
-		if name == "push" {
-			c.Receive() // the push follows the reply
-		}
-	}
+	})
 }
 
 // TestDebugProtocolWire pins what goes over the wire, as Redis was seen to send it.
 func TestDebugProtocolWire(t *testing.T) {
-	ts := servertest.Start(t, 1)
-	c := ts.Dial()
-	c.Do("HELLO", "3")
-	for name, want := range map[string]string{
-		"attrib": "|1\r\n$14\r\nkey-popularity\r\n*2\r\n$7\r\nkey:123\r\n:90\r\n$39\r\nSome real reply following the attribute\r\n",
-		"push":   "$40\r\nSome real reply following the push reply\r\n>2\r\n$16\r\nserver-cpu-usage\r\n:42\r\n",
-		"map":    "%3\r\n:0\r\n#f\r\n:1\r\n#t\r\n:2\r\n#f\r\n",
-	} {
-		c.Send("DEBUG", "PROTOCOL", name)
-		got := make([]byte, len(want))
-		for n := 0; n < len(got); {
-			k, err := c.Conn.Read(got[n:])
-			if err != nil {
-				t.Fatal(err)
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 1)
+		c := ts.Dial()
+		c.Do("HELLO", "3")
+		for name, want := range map[string]string{
+			"attrib": "|1\r\n$14\r\nkey-popularity\r\n*2\r\n$7\r\nkey:123\r\n:90\r\n$39\r\nSome real reply following the attribute\r\n",
+			"push":   "$40\r\nSome real reply following the push reply\r\n>2\r\n$16\r\nserver-cpu-usage\r\n:42\r\n",
+			"map":    "%3\r\n:0\r\n#f\r\n:1\r\n#t\r\n:2\r\n#f\r\n",
+		} {
+			c.Send("DEBUG", "PROTOCOL", name)
+			got := make([]byte, len(want))
+			for n := 0; n < len(got); {
+				k, err := c.Conn.Read(got[n:])
+				if err != nil {
+					t.Fatal(err)
+				}
+				n += k
 			}
-			n += k
+			if string(got) != want {
+				t.Errorf("%s: got %q, want %q", name, got, want)
+			}
 		}
-		if string(got) != want {
-			t.Errorf("%s: got %q, want %q", name, got, want)
-		}
-	}
+	})
 }
 
 func TestDebugObjectAgainstRedis(t *testing.T) {
@@ -95,108 +99,120 @@ func TestDebugObjectAgainstRedis(t *testing.T) {
 }
 
 func TestIncrementStaysInPlace(t *testing.T) {
-	c := servertest.Start(t, 2).Dial()
-	c.Do("SET", "n", "20000")
-	before := strings.Fields(c.Do("DEBUG", "OBJECT", "n").Str)[1]
-	c.Do("INCR", "n")
-	if after := strings.Fields(c.Do("DEBUG", "OBJECT", "n").Str)[1]; after != before {
-		t.Errorf("INCR moved the value from %s to %s", before, after)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 2).Dial()
+		c.Do("SET", "n", "20000")
+		before := strings.Fields(c.Do("DEBUG", "OBJECT", "n").Str)[1]
+		c.Do("INCR", "n")
+		if after := strings.Fields(c.Do("DEBUG", "OBJECT", "n").Str)[1]; after != before {
+			t.Errorf("INCR moved the value from %s to %s", before, after)
+		}
+	})
 }
 
 func TestDebugPopulate(t *testing.T) {
-	c := servertest.Start(t, 2).Dial()
-	c.Do("SET", "key:1", "mine")
-	c.Want("debug populate 3", "OK")
-	c.Want("mget key:0 key:1 key:2 key:3", "*[$value:0 $mine $value:2 null ]")
-	c.Want("debug populate 2 p 3", "OK")
-	c.Want("get p:1", "val")
-	c.Want("debug populate 1 q 10", "OK")
-	if got := c.Do("GET", "q:0").Str; got != "value:0\x00\x00\x00" {
-		t.Errorf("padded value %q", got)
-	}
-	if got := c.InfoField("rdb_changes_since_last_save"); got != "1" {
-		t.Errorf("got rdb_changes_since_last_save %s, want 1", got)
-	}
-	c.Want("debug populate 1 "+strings.Repeat("x", 300), "OK")
-	c.Want("exists "+strings.Repeat("x", 127), "1")
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 2).Dial()
+		c.Do("SET", "key:1", "mine")
+		c.Want("debug populate 3", "OK")
+		c.Want("mget key:0 key:1 key:2 key:3", "*[$value:0 $mine $value:2 null ]")
+		c.Want("debug populate 2 p 3", "OK")
+		c.Want("get p:1", "val")
+		c.Want("debug populate 1 q 10", "OK")
+		if got := c.Do("GET", "q:0").Str; got != "value:0\x00\x00\x00" {
+			t.Errorf("padded value %q", got)
+		}
+		if got := c.InfoField("rdb_changes_since_last_save"); got != "1" {
+			t.Errorf("got rdb_changes_since_last_save %s, want 1", got)
+		}
+		c.Want("debug populate 1 "+strings.Repeat("x", 300), "OK")
+		c.Want("exists "+strings.Repeat("x", 127), "1")
+	})
 }
 
 // TestDigestIgnoresEncodingAndOrder also checks what the digest must notice.
 func TestDigestIgnoresEncodingAndOrder(t *testing.T) {
-	one, two := servertest.Start(t, 1).Dial(), servertest.Start(t, 3).Dial()
-	two.Want("config set hash-max-listpack-entries 1", "OK")
-	zero := strings.Repeat("0", 40)
-	one.Want("debug digest", zero)
-	lines := []string{"set a 1", "set b 22", "hset h f 1 g 2 i 3", "set c x px 100000"}
-	for i := range lines {
-		one.Line(lines[i])
-		two.Line(lines[len(lines)-1-i])
-	}
-	if two.Line("object encoding h").Str != "hashtable" {
-		t.Fatal("the hash does not have the hashtable encoding")
-	}
-	last := one.Line("debug digest").Str
-	if got := two.Line("debug digest").Str; got != last || got == zero {
-		t.Errorf("got %s, want %s", got, last)
-	}
-	for _, line := range []string{"hset h f 2", "persist c", "expire a 100", "rename a d", "select 1", "set z 1", "move z 2"} {
-		one.Line(line)
-		got := one.Line("debug digest").Str
-		if got == last && line != "select 1" {
-			t.Errorf("%s does not change the digest", line)
+	servertest.Run(t, func(t *testing.T) {
+		one, two := servertest.Start(t, 1).Dial(), servertest.Start(t, 3).Dial()
+		two.Want("config set hash-max-listpack-entries 1", "OK")
+		zero := strings.Repeat("0", 40)
+		one.Want("debug digest", zero)
+		lines := []string{"set a 1", "set b 22", "hset h f 1 g 2 i 3", "set c x px 100000"}
+		for i := range lines {
+			one.Line(lines[i])
+			two.Line(lines[len(lines)-1-i])
 		}
-		last = got
-	}
+		if two.Line("object encoding h").Str != "hashtable" {
+			t.Fatal("the hash does not have the hashtable encoding")
+		}
+		last := one.Line("debug digest").Str
+		if got := two.Line("debug digest").Str; got != last || got == zero {
+			t.Errorf("got %s, want %s", got, last)
+		}
+		for _, line := range []string{"hset h f 2", "persist c", "expire a 100", "rename a d", "select 1", "set z 1", "move z 2"} {
+			one.Line(line)
+			got := one.Line("debug digest").Str
+			if got == last && line != "select 1" {
+				t.Errorf("%s does not change the digest", line)
+			}
+			last = got
+		}
+	})
 }
 
 func TestDebugHTStats(t *testing.T) {
-	c := servertest.Start(t, 2).Dial()
-	c.Want("debug populate 5000", "OK")
-	c.Do("SET", "v", "1", "EX", "100")
-	text := c.Line("debug htstats 0").Str
-	for _, want := range []string{"[Dictionary HT]\nHash table 0 stats (main hash table):\n table size: ", " number of elements: 5001\n",
-		"[Expires HT]\n", " number of elements: 1\n", " max chain length: 1\n"} {
-		if !strings.Contains(text, want) {
-			t.Errorf("no %q in %s", want, text)
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 2).Dial()
+		c.Want("debug populate 5000", "OK")
+		c.Do("SET", "v", "1", "EX", "100")
+		text := c.Line("debug htstats 0").Str
+		for _, want := range []string{"[Dictionary HT]\nHash table 0 stats (main hash table):\n table size: ", " number of elements: 5001\n",
+			"[Expires HT]\n", " number of elements: 1\n", " max chain length: 1\n"} {
+			if !strings.Contains(text, want) {
+				t.Errorf("no %q in %s", want, text)
+			}
 		}
-	}
-	total := 0
-	keys, _, _ := strings.Cut(text, "[Expires HT]")
-	for _, m := range regexp.MustCompile(`(?m)^   (\d+): (\d+) \(`).FindAllStringSubmatch(keys, -1) {
-		length, _ := strconv.Atoi(m[1])
-		n, _ := strconv.Atoi(m[2])
-		total += length * n
-	}
-	if total != 5001 {
-		t.Errorf("the distribution covers %d entries, want 5001: %s", total, text)
-	}
-	args := []string{"HSET", "h"}
-	for i := range 1000 {
-		args = append(args, strconv.Itoa(i), "v")
-	}
-	c.Do(args...)
-	if text := c.Line("debug htstats-key h").Str; !strings.Contains(text, "number of elements: 1000\n") {
-		t.Error(text)
-	}
+		total := 0
+		keys, _, _ := strings.Cut(text, "[Expires HT]")
+		for _, m := range regexp.MustCompile(`(?m)^   (\d+): (\d+) \(`).FindAllStringSubmatch(keys, -1) {
+			length, _ := strconv.Atoi(m[1])
+			n, _ := strconv.Atoi(m[2])
+			total += length * n
+		}
+		if total != 5001 {
+			t.Errorf("the distribution covers %d entries, want 5001: %s", total, text)
+		}
+		args := []string{"HSET", "h"}
+		for i := range 1000 {
+			args = append(args, strconv.Itoa(i), "v")
+		}
+		c.Do(args...)
+		if text := c.Line("debug htstats-key h").Str; !strings.Contains(text, "number of elements: 1000\n") {
+			t.Error(text)
+		}
+	})
 }
 
 func TestDebugSleepCountsItsTime(t *testing.T) {
-	c := servertest.Start(t, 2).Dial()
-	c.Want("debug sleep 0.05", "OK")
-	m := regexp.MustCompile(`usec=(\d+)`).FindStringSubmatch(c.InfoField("cmdstat_debug"))
-	if usec, _ := strconv.Atoi(m[1]); usec < 50_000 {
-		t.Errorf("got %d us, want at least 50000", usec)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 2).Dial()
+		c.Want("debug sleep 0.05", "OK")
+		m := regexp.MustCompile(`usec=(\d+)`).FindStringSubmatch(c.InfoField("cmdstat_debug"))
+		if usec, _ := strconv.Atoi(m[1]); usec < 50_000 {
+			t.Errorf("got %d us, want at least 50000", usec)
+		}
+	})
 }
 
 func TestDebugLog(t *testing.T) {
-	ts := servertest.Start(t, 1)
-	ts.Dial().Want(`debug log "hello log"`, "OK")
-	text, err := os.ReadFile(ts.LogFile)
-	if err != nil || !strings.Contains(string(text), " # DEBUG LOG: hello log\n") {
-		t.Errorf("%s %v", text, err)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 1)
+		ts.Dial().Want(`debug log "hello log"`, "OK")
+		text, err := os.ReadFile(ts.LogFile)
+		if err != nil || !strings.Contains(string(text), " # DEBUG LOG: hello log\n") {
+			t.Errorf("%s %v", text, err)
+		}
+	})
 }
 
 // TestDigestAgainstRedis gives both servers the same data, where it is encoded differently and arrives in another

@@ -8,10 +8,12 @@ import (
 
 	"vermilion/internal/server/servertest"
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // TestChangePort checks that the server listens on the new port after CONFIG SET, or on the old port if that fails.
 func TestChangePort(t *testing.T) {
+	testclock.Real(t) // it needs real sockets
 	c := servertest.Start(t, 1).Dial()
 	port, err := oracletest.FreePort()
 	if err != nil {

@@ -13,11 +13,13 @@ import (
 
 	"vermilion/internal/config"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // While the configuration or ACL file is being replaced, other clients are served, and the calling client eventually
 // gets the result, even in a transaction. The test stalls the replacement by making the file an empty pipe.
 func TestFileReplacementDoesNotBlockOthers(t *testing.T) {
+	testclock.Real(t) // waiting for a named pipe would stop the simulated clock
 	const bad = "-ERR Rewriting config file: Is a directory"
 	for _, test := range []struct {
 		lines, want string

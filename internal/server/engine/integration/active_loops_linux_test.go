@@ -6,10 +6,12 @@ import (
 
 	"vermilion/internal/config"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // io-threads is only an upper limit, unless io-threads-always-active is set.
 func TestActiveLoops(t *testing.T) {
+	testclock.Real(t) // it needs epoll
 	ts := servertest.StartConfigured(t, 3, func(cfg *config.Config) { cfg.IoThreadsAlwaysActive = false })
 	var clients []*servertest.Client
 	for range 9 {
@@ -46,6 +48,7 @@ func TestActiveLoops(t *testing.T) {
 
 // Tests that ask for several loops rely on their clients being spread over them.
 func TestTestServerUsesAllLoops(t *testing.T) {
+	testclock.Real(t) // it needs epoll
 	c := servertest.Start(t, 3).Dial()
 	if got := c.InfoField("event_loops_active"); got != "3" {
 		t.Errorf("%s active loops, want 3", got)

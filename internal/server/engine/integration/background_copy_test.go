@@ -7,6 +7,7 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 const largeSet = 100_000 // enough members for a copy to take many steps
@@ -41,6 +42,7 @@ func addMembers(c *servertest.Client, key string, n int) {
 // TestCopyOfLargeValue checks that a background copy is atomic for other clients, and that writes to the source wait
 // for it.
 func TestCopyOfLargeValue(t *testing.T) {
+	testclock.Real(t) // commands must overlap with work in the background
 	for _, change := range []string{
 		"sadd live new", `eval "return redis.call('sadd',KEYS[1],1)" 1 live`,
 		`eval "return redis.call(ARGV[1],KEYS[1],1)" 1 live sadd`, "smove live other \"1 member\"",
@@ -63,6 +65,7 @@ func TestCopyOfLargeValue(t *testing.T) {
 
 // TestCopyIsOvertaken checks that changes that do not wait for a background copy take effect before COPY.
 func TestCopyIsOvertaken(t *testing.T) {
+	testclock.Real(t) // commands must overlap with work in the background
 	for change, want := range map[string]string{
 		"flushall": "none", "flushdb async": "none", "swapdb 0 1": "none", "set old 1": "string", "debug reload": "set",
 	} {
@@ -81,6 +84,7 @@ func TestCopyIsOvertaken(t *testing.T) {
 // TestCopyWithoutClient checks that COPY and the commands after it still run if the client disconnects. The COPY of a
 // killed client need not run, but must not block other clients.
 func TestCopyWithoutClient(t *testing.T) {
+	testclock.Real(t) // commands must overlap with work in the background
 	ts, copier, c := startLarge(t)
 	copier.Receive()
 	c.Want("del old", "1")
@@ -103,6 +107,7 @@ func TestCopyWithoutClient(t *testing.T) {
 
 // TestConcurrentCopies has several clients copy large values from and to the same keys.
 func TestConcurrentCopies(t *testing.T) {
+	testclock.Real(t)   // its clients must run in parallel
 	const size = 10_000 // enough for a background copy; a client may have to wait for all six
 	ts := servertest.Start(t, 2)
 	c := ts.Dial()
@@ -126,21 +131,23 @@ func TestConcurrentCopies(t *testing.T) {
 
 // TestMonitorSeesCopyOnce checks that MONITOR shows a suspended and resumed command only once.
 func TestMonitorSeesCopyOnce(t *testing.T) {
-	ts := servertest.Start(t, 2)
-	watch, c := ts.Dial(), ts.Dial()
-	addMembers(c, "live", largeSet)
-	watch.Want("monitor", "OK")
-	c.Want("copy live old", "1")
-	for i := range 20 { // most of these names are in other stripes
-		c.Want("rename live live"+strconv.Itoa(i), "OK")
-		c.Want("rename live"+strconv.Itoa(i)+" live", "OK")
-	}
-	c.Want("echo end", "end")
-	lines := 0
-	for !strings.Contains(watch.Receive().Str, `"end"`) {
-		lines++
-	}
-	if lines != 41 {
-		t.Errorf("%d lines for 41 commands", lines)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 2)
+		watch, c := ts.Dial(), ts.Dial()
+		addMembers(c, "live", largeSet)
+		watch.Want("monitor", "OK")
+		c.Want("copy live old", "1")
+		for i := range 20 { // most of these names are in other stripes
+			c.Want("rename live live"+strconv.Itoa(i), "OK")
+			c.Want("rename live"+strconv.Itoa(i)+" live", "OK")
+		}
+		c.Want("echo end", "end")
+		lines := 0
+		for !strings.Contains(watch.Receive().Str, `"end"`) {
+			lines++
+		}
+		if lines != 41 {
+			t.Errorf("%d lines for 41 commands", lines)
+		}
+	})
 }

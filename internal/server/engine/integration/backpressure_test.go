@@ -24,30 +24,32 @@ func TestVectorBackpressure(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			others := hnsw.TotalPending() // left by the servers of earlier tests
-			ts := servertest.Start(t, 2)
-			c, writer := ts.Dial(), ts.Dial()
-			c.Want("ft.create idx schema v vector hnsw 6 type float32 dim 2 distance_metric l2", "OK")
-			var all []byte
-			for i := range vectors {
-				all = resp.AppendCommand(all, add(i)...)
-			}
-			if _, err := writer.Conn.Write(all); err != nil {
-				t.Fatal(err)
-			}
-			// Linking has a low priority and is slow on a busy machine, so each wait is only for some progress.
-			for want := int64(50); want <= vectors; want += 50 {
-				c.Await("more vectors are there", func() bool {
-					if n := hnsw.TotalPending() - others; n > limit {
-						t.Fatalf("%d vectors wait to be linked", n)
-					}
-					return c.Do("DBSIZE").Int >= want || c.Do("VCARD", "set").Int >= want
-				})
-			}
-			found := servertest.Flat(c.Line("ft.search idx * limit 0 0"))
-			if name == "index" && !strings.Contains(found, strconv.Itoa(vectors)) {
-				t.Error("the index does not have all documents")
-			}
+			servertest.Run(t, func(t *testing.T) {
+				others := hnsw.TotalPending() // left by the servers of earlier tests
+				ts := servertest.Start(t, 2)
+				c, writer := ts.Dial(), ts.Dial()
+				c.Want("ft.create idx schema v vector hnsw 6 type float32 dim 2 distance_metric l2", "OK")
+				var all []byte
+				for i := range vectors {
+					all = resp.AppendCommand(all, add(i)...)
+				}
+				if _, err := writer.Conn.Write(all); err != nil {
+					t.Fatal(err)
+				}
+				// Linking has a low priority and is slow on a busy machine, so each wait is only for some progress.
+				for want := int64(50); want <= vectors; want += 50 {
+					c.Await("more vectors are there", func() bool {
+						if n := hnsw.TotalPending() - others; n > limit {
+							t.Fatalf("%d vectors wait to be linked", n)
+						}
+						return c.Do("DBSIZE").Int >= want || c.Do("VCARD", "set").Int >= want
+					})
+				}
+				found := servertest.Flat(c.Line("ft.search idx * limit 0 0"))
+				if name == "index" && !strings.Contains(found, strconv.Itoa(vectors)) {
+					t.Error("the index does not have all documents")
+				}
+			})
 		})
 	}
 }

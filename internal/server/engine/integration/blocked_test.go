@@ -16,6 +16,7 @@ import (
 	"vermilion/internal/server"
 	"vermilion/internal/server/servertest"
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // statRows are the commands whose statistics are compared at the end of a scenario.
@@ -57,6 +58,7 @@ func playToUs(t *testing.T, script string) []string {
 	var mu sync.Mutex
 	var log []string
 	ts := servertest.Start(t, 3, func(s *server.Server) {
+		s.Cfg.Journal = false // it would replace the hook
 		s.Space.Hooks.Log = func(_ *keyspace.Worker, db int, argv ...[]byte) {
 			mu.Lock()
 			defer mu.Unlock()
@@ -224,8 +226,9 @@ func (st *scenario) step(line string) string {
 // A key that a transaction pushes to, and that expires before the transaction ends, serves no waiter. This cannot be a
 // scenario, because the propagated commands contain the expiry time.
 func TestExpiredMeanwhileIsNotServed(t *testing.T) {
-	st := newScenario(t, servertest.Start(t, 2).Dial)
-	st.play(`
+	servertest.Run(t, func(t *testing.T) {
+		st := newScenario(t, servertest.Start(t, 2).Dial)
+		st.play(`
 A > blpop a 0
 F multi
 F rpush a 1
@@ -234,13 +237,15 @@ F debug sleep 0.05
 F exec
 A ?
 F rpush a 2`)
-	if got := st.step("A <"); !strings.Contains(got, "2") {
-		t.Errorf("A got %s", got)
-	}
+		if got := st.step("A <"); !strings.Contains(got, "2") {
+			t.Errorf("A got %s", got)
+		}
+	})
 }
 
 // TestTimeoutIsNeverEarly checks that a blocking command waits for at least its timeout, to the millisecond.
 func TestTimeoutIsNeverEarly(t *testing.T) {
+	testclock.Real(t) // the loops' clocks use the cycle counter only in real time
 	ts := servertest.Start(t, 2)
 	var clients sync.WaitGroup
 	for i := range 8 {
@@ -262,6 +267,7 @@ func TestTimeoutIsNeverEarly(t *testing.T) {
 // TestServingLosesNoElement checks that every element is either delivered or stays in the list, while clients
 // disconnect and are unblocked.
 func TestServingLosesNoElement(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	ts := servertest.Start(t, 4)
 	const pushed = 2000
 	var got sync.Map
@@ -323,6 +329,7 @@ func TestServingLosesNoElement(t *testing.T) {
 
 // TestServedClientMayHalfClose ends the input of a client whose reply is still on its way from another loop.
 func TestServedClientMayHalfClose(t *testing.T) {
+	testclock.Real(t) // it needs real sockets
 	ts := servertest.Start(t, 2)
 	loopOf := func(c *servertest.Client) string {
 		return servertest.ClientFields(c.Line("CLIENT INFO").Str)["io-thread"]

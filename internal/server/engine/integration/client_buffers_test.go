@@ -10,6 +10,7 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 func (c *cache) setCapacity(bytes int64) {
@@ -18,6 +19,7 @@ func (c *cache) setCapacity(bytes int64) {
 
 // A client that sends a whole pipeline before it reads gets all of its replies, and costs little memory meanwhile.
 func TestSlowReaderIsPaused(t *testing.T) {
+	testclock.Real(t) // it is about what epoll does with a full socket
 	const values, size, reads = 500, 10_000, 10_000
 	for _, policy := range []string{"allkeys-lru", "noeviction"} {
 		t.Run(policy, func(t *testing.T) {
@@ -49,6 +51,7 @@ func TestSlowReaderIsPaused(t *testing.T) {
 
 // A pause must not turn short replies into long buffered input, or hold up a writer that never reads.
 func TestWriterThatNeverReadsGoesOn(t *testing.T) {
+	testclock.Real(t) // it is about what epoll does with a full socket
 	const size, writes = 60_000, 400
 	c := newFullCache(t, cacheValues["string"](size), 1)
 	c.raiseLimit(1 << 20)
@@ -66,6 +69,7 @@ func TestWriterThatNeverReadsGoesOn(t *testing.T) {
 
 // Without the pause, the server would have run the commands before the client closed.
 func TestPausedClientThatCloses(t *testing.T) {
+	testclock.Real(t) // it is about what epoll does with a full socket
 	c := newFullCache(t, cacheValues["string"](10_000), 1)
 	c.raiseLimit(1 << 20)
 	pipeline := slices.Repeat([][]string{{"get", "key:0"}}, 2000)
@@ -79,37 +83,42 @@ func TestPausedClientThatCloses(t *testing.T) {
 }
 
 func TestUnreadRepliesMayUseFreeMemory(t *testing.T) {
-	const reads = 4000
-	c := newFullCache(t, cacheValues["string"](5000), 1)
-	c.raiseLimit(64 << 20)
-	var pipeline [][]string
-	for range reads {
-		pipeline = append(pipeline, []string{"get", "key:0"}, []string{"incr", "reads"})
-	}
-	c.server.Dial().SendAll(pipeline...)
-	c.Await("the last command", func() bool { return c.Line("incrby reads 0").Int == reads })
+	servertest.Run(t, func(t *testing.T) {
+		const reads = 4000
+		c := newFullCache(t, cacheValues["string"](5000), 1)
+		c.raiseLimit(64 << 20)
+		var pipeline [][]string
+		for range reads {
+			pipeline = append(pipeline, []string{"get", "key:0"}, []string{"incr", "reads"})
+		}
+		c.server.Dial().SendAll(pipeline...)
+		c.Await("the last command", func() bool { return c.Line("incrby reads 0").Int == reads })
+	})
 }
 
 func TestStalledSubscriberIsDisconnected(t *testing.T) {
-	const values = 100
-	c := newFullCache(t, cacheValues["string"](10_000), values)
-	c.raiseLimit(100_000)
-	c.Do("config", "set", "client-output-buffer-limit", "pubsub 0 0 0")
-	c.server.Dial().Do("subscribe", "news")
-	for range 300 {
-		c.Do("publish", "news", strings.Repeat("x", 100_000))
-	}
-	c.add(1)
-	w := c.server.Space.NewWorker()
-	c.Await("the eviction of the subscriber", func() bool {
-		w.Exclusively(func() { c.server.SimulateClockStep(-time.Second) })
-		return c.number("evicted_clients") == 1
+	servertest.Run(t, func(t *testing.T) {
+		const values = 100
+		c := newFullCache(t, cacheValues["string"](10_000), values)
+		c.raiseLimit(100_000)
+		c.Do("config", "set", "client-output-buffer-limit", "pubsub 0 0 0")
+		c.server.Dial().Do("subscribe", "news")
+		for range 300 {
+			c.Do("publish", "news", strings.Repeat("x", 100_000))
+		}
+		c.add(1)
+		w := c.server.Space.NewWorker()
+		c.Await("the eviction of the subscriber", func() bool {
+			w.Exclusively(func() { c.server.SimulateClockStep(-time.Second) })
+			return c.number("evicted_clients") == 1
+		})
+		c.Want("dbsize", strconv.Itoa(values+1))
 	})
-	c.Want("dbsize", strconv.Itoa(values+1))
 }
 
 // Each of the commands is larger than the allowance for clients.
 func TestLargeCommandsEvictNothing(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	const values, senders = 100, 4
 	c := newFullCache(t, cacheValues["string"](10_000), values)
 	c.raiseLimit(100_000)
@@ -128,6 +137,7 @@ func TestLargeCommandsEvictNothing(t *testing.T) {
 
 // Together, the commands are several times what the capacity leaves.
 func TestLargeWritersTakeTurns(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	const writers, writes = 60, 3
 	c := newFullCache(t, cacheValues["string"](2<<20), 2)
 	c.raiseLimit(8 << 20)
@@ -150,39 +160,43 @@ func TestLargeWritersTakeTurns(t *testing.T) {
 }
 
 func TestCapacityIsTheLimitWithoutMaxmemory(t *testing.T) {
-	const size, capacity = 1 << 20, 64 << 20
-	c := newFullCache(t, cacheValues["string"](size), 1)
-	c.Want("config set maxmemory 0", "OK")
-	c.setCapacity(capacity)
-	c.add(c.number("implicit_maxmemory") / size / 2)
-	for ; c.keys < capacity/size; c.keys++ {
-		if v := c.Do("set", "key:"+strconv.Itoa(c.keys), c.write[1]); v.IsError() {
-			if !strings.Contains(string(v.Str), "near the limit of the machine or container") {
-				t.Error(v)
+	servertest.Run(t, func(t *testing.T) {
+		const size, capacity = 1 << 20, 64 << 20
+		c := newFullCache(t, cacheValues["string"](size), 1)
+		c.Want("config set maxmemory 0", "OK")
+		c.setCapacity(capacity)
+		c.add(c.number("implicit_maxmemory") / size / 2)
+		for ; c.keys < capacity/size; c.keys++ {
+			if v := c.Do("set", "key:"+strconv.Itoa(c.keys), c.write[1]); v.IsError() {
+				if !strings.Contains(string(v.Str), "near the limit of the machine or container") {
+					t.Error(v)
+				}
+				break
 			}
-			break
 		}
-	}
-	if used := c.number("used_memory"); used > capacity/2 {
-		t.Errorf("%d bytes are used", used)
-	}
-	c.Want("dbsize", strconv.Itoa(c.keys))
-	c.setCapacity(2 * capacity)
-	c.add(1)
+		if used := c.number("used_memory"); used > capacity/2 {
+			t.Errorf("%d bytes are used", used)
+		}
+		c.Want("dbsize", strconv.Itoa(c.keys))
+		c.setCapacity(2 * capacity)
+		c.add(1)
+	})
 }
 
 func TestStalledSnapshotStaysWithinTheCapacity(t *testing.T) {
-	const values = 64
-	c := newFullCache(t, cacheValues["string"](1<<20), values)
-	c.setCapacity(1) // the server then has what the sizing rule says
-	c.stallSnapshot("bgsave")
-	written := 0
-	for written < values && !c.Do("set", "key:"+strconv.Itoa(written), c.write[1]).IsError() {
-		written++
-	}
-	if written == values {
-		t.Error("the snapshot keeps a second copy of the data")
-	}
-	c.finishSnapshot()
-	c.Await("room", func() bool { return !c.Do("set", "k", "v").IsError() })
+	servertest.Run(t, func(t *testing.T) {
+		const values = 64
+		c := newFullCache(t, cacheValues["string"](1<<20), values)
+		c.setCapacity(1) // the server then has what the sizing rule says
+		c.stallSnapshot("bgsave")
+		written := 0
+		for written < values && !c.Do("set", "key:"+strconv.Itoa(written), c.write[1]).IsError() {
+			written++
+		}
+		if written == values {
+			t.Error("the snapshot keeps a second copy of the data")
+		}
+		c.finishSnapshot()
+		c.Await("room", func() bool { return !c.Do("set", "k", "v").IsError() })
+	})
 }

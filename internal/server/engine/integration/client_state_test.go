@@ -8,6 +8,7 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // liveHeap returns the bytes of reachable objects.
@@ -21,6 +22,7 @@ func liveHeap() int64 {
 
 // Whatever a client makes the server hold is charged to it, at no less than two thirds of its real size.
 func TestClientStateIsCharged(t *testing.T) {
+	testclock.Real(t) // it measures the heap, which the simulated network would share
 	// names returns a command with n more arguments. Each consists of size bytes and a number, and follows prefix.
 	names := func(command string, n, size int, prefix ...string) []string {
 		argv := strings.Fields(command)
@@ -75,28 +77,32 @@ func discardReplies(c *servertest.Client) {
 
 // A client is not charged for the large input buffer that another client has left behind.
 func TestInputBufferOfOtherClientIsNotCharged(t *testing.T) {
-	const size = 300 << 10
-	ts := servertest.Start(t, 1)
-	admin := ts.Dial()
-	for range 5 { // a tick of the event loop in between would hide the fault
-		admin.Want("EXISTS "+strings.Repeat("x", 3*size), "0")
-		_, id := sendPartial(ts, admin, size)
-		line := admin.Do("CLIENT", "LIST", "ID", id).Str
-		if n, _ := strconv.Atoi(servertest.ClientFields(line)["tot-mem"]); n > 2*size {
-			t.Fatalf("tot-mem=%d with %d bytes of input", n, size)
+	servertest.Run(t, func(t *testing.T) {
+		const size = 300 << 10
+		ts := servertest.Start(t, 1)
+		admin := ts.Dial()
+		for range 5 { // a tick of the event loop in between would hide the fault
+			admin.Want("EXISTS "+strings.Repeat("x", 3*size), "0")
+			_, id := sendPartial(ts, admin, size)
+			line := admin.Do("CLIENT", "LIST", "ID", id).Str
+			if n, _ := strconv.Atoi(servertest.ClientFields(line)["tot-mem"]); n > 2*size {
+				t.Fatalf("tot-mem=%d with %d bytes of input", n, size)
+			}
 		}
-	}
+	})
 }
 
 // A reader cannot displace the data with the tracking table.
 func TestTrackingTableFitsInMaxmemory(t *testing.T) {
-	ts := servertest.Start(t, 1)
-	c, reader := ts.Dial(), ts.Dial()
-	c.Want("CONFIG SET maxmemory "+strconv.FormatInt(ts.UsedMemory()+4<<20, 10), "OK")
-	reader.Want("CLIENT TRACKING ON", "OK")
-	long := strings.Repeat("x", 10_000)
-	for i := range 1000 {
-		reader.Do("GET", long+strconv.Itoa(i))
-	}
-	c.Want("SET k v", "OK")
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 1)
+		c, reader := ts.Dial(), ts.Dial()
+		c.Want("CONFIG SET maxmemory "+strconv.FormatInt(ts.UsedMemory()+4<<20, 10), "OK")
+		reader.Want("CLIENT TRACKING ON", "OK")
+		long := strings.Repeat("x", 10_000)
+		for i := range 1000 {
+			reader.Do("GET", long+strconv.Itoa(i))
+		}
+		c.Want("SET k v", "OK")
+	})
 }

@@ -8,10 +8,12 @@ import (
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // TestCrashReportOfGoroutine runs itself in a subprocess, in which a goroutine panics with the gate held exclusively.
 func TestCrashReportOfGoroutine(t *testing.T) {
+	testclock.Real(t) // it crashes a process
 	if what := os.Getenv(crashVariable); what != "" {
 		ts := servertest.Start(t, 1)
 		ts.Log.SetFile("")

@@ -11,12 +11,14 @@ import (
 	"vermilion/internal/server"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 const crashVariable = "VERMILION_TEST_CRASH"
 
 // TestCrashReport runs itself in a subprocess that crashes.
 func TestCrashReport(t *testing.T) {
+	testclock.Real(t) // it crashes a process
 	if what := os.Getenv(crashVariable); what != "" {
 		crashHere(t, what)
 	}

@@ -16,6 +16,7 @@ import (
 	"vermilion/internal/server"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // cache is a server that a test fills with values of one size and type.
@@ -118,15 +119,17 @@ func (c *cache) finishSnapshot() {
 func TestSnapshotKeepsTheCache(t *testing.T) {
 	run := func(kind string, size, values int, command string) {
 		t.Run(fmt.Sprint(kind, "/", size, "/", command), func(t *testing.T) {
-			c := newFullCache(t, cacheValues[kind](size), values)
-			c.stallSnapshot(command)
-			c.add(min(values/4, 6<<20/size+1))
-			c.wantKeys(values)
-			c.finishSnapshot()
-			c.wantKeys(values)
-			if n := c.server.Space.RetiredMemory(); n != 0 {
-				t.Errorf("%d bytes are retired after the snapshot", n)
-			}
+			servertest.Run(t, func(t *testing.T) {
+				c := newFullCache(t, cacheValues[kind](size), values)
+				c.stallSnapshot(command)
+				c.add(min(values/4, 6<<20/size+1))
+				c.wantKeys(values)
+				c.finishSnapshot()
+				c.wantKeys(values)
+				if n := c.server.Space.RetiredMemory(); n != 0 {
+					t.Errorf("%d bytes are retired after the snapshot", n)
+				}
+			})
 		})
 	}
 	for kind := range cacheValues {
@@ -141,19 +144,21 @@ func TestSnapshotKeepsTheCache(t *testing.T) {
 
 // TestTrimmedListDuringSnapshot checks that the nodes of a capped list that wait for a snapshot evict nothing.
 func TestTrimmedListDuringSnapshot(t *testing.T) {
-	const size = 300_000
-	c := newFullCache(t, cacheValues["list"](size), 20)
-	c.Want("config set maxmemory "+strconv.Itoa(c.number("maxmemory")+3*size), "OK")
-	c.stallSnapshot("bgsave")
-	for i := range c.keys {
-		key := "key:" + strconv.Itoa(i)
-		c.Do(append([]string{"rpush", key}, c.write[1:]...)...)
-		c.Do("ltrim", key, strconv.Itoa(len(c.write)-1), "-1")
-	}
-	if n := c.number("evicted_keys"); n != 0 {
-		t.Errorf("%d keys were evicted", n)
-	}
-	c.finishSnapshot()
+	servertest.Run(t, func(t *testing.T) {
+		const size = 300_000
+		c := newFullCache(t, cacheValues["list"](size), 20)
+		c.Want("config set maxmemory "+strconv.Itoa(c.number("maxmemory")+3*size), "OK")
+		c.stallSnapshot("bgsave")
+		for i := range c.keys {
+			key := "key:" + strconv.Itoa(i)
+			c.Do(append([]string{"rpush", key}, c.write[1:]...)...)
+			c.Do("ltrim", key, strconv.Itoa(len(c.write)-1), "-1")
+		}
+		if n := c.number("evicted_keys"); n != 0 {
+			t.Errorf("%d keys were evicted", n)
+		}
+		c.finishSnapshot()
+	})
 }
 
 // stalledDisk creates no file until resumed is closed. A snapshot on it stalls before its first step.
@@ -171,51 +176,57 @@ func (d stalledDisk) OpenFile(name string, flag int, perm fs.FileMode) (fsys.Fil
 
 // TestSnapshotBacklogIsBounded checks that a writer waits for a slow snapshot, but not for one that has stalled.
 func TestSnapshotBacklogIsBounded(t *testing.T) {
-	for _, size := range []int{60_000, 1 << 20} {
-		values := 32 << 20 / size
-		resumed := make(chan struct{})
-		c := newFullCache(t, cacheValues["string"](size), values, func(srv *server.Server) {
-			srv.FS = stalledDisk{srv.FS, resumed}
-		})
-		resume := sync.OnceFunc(func() { close(resumed) })
-		t.Cleanup(resume)
-		c.Want("bgsave", "Background saving started")
-		for !c.overloaded() {
-			c.add(1)
-			if c.keys > 2*values {
-				t.Fatalf("values of %d bytes: the whole cache was replaced without backpressure", size)
+	servertest.Run(t, func(t *testing.T) {
+		for _, size := range []int{60_000, 1 << 20} {
+			values := 32 << 20 / size
+			resumed := make(chan struct{})
+			c := newFullCache(t, cacheValues["string"](size), values, func(srv *server.Server) {
+				srv.FS = stalledDisk{srv.FS, resumed}
+				srv.Cfg.Journal = false // the server would wait for the disk to create it
+			})
+			resume := sync.OnceFunc(func() { close(resumed) })
+			t.Cleanup(resume)
+			c.Want("bgsave", "Background saving started")
+			for !c.overloaded() {
+				c.add(1)
+				if c.keys > 2*values {
+					t.Fatalf("values of %d bytes: the whole cache was replaced without backpressure", size)
+				}
 			}
+			c.add(1)
+			if c.overloaded() {
+				t.Errorf("values of %d bytes: a write ran before the wait for the snapshot had ended", size)
+			}
+			c.add(values)
+			c.wantKeys(values)
+			resume()
+			c.finishSnapshot()
 		}
-		c.add(1)
-		if c.overloaded() {
-			t.Errorf("values of %d bytes: a write ran before the wait for the snapshot had ended", size)
-		}
-		c.add(values)
-		c.wantKeys(values)
-		resume()
-		c.finishSnapshot()
-	}
+	})
 }
 
 func TestSnapshotBacklogUsesFreeMemory(t *testing.T) {
-	const values, size = 20, 1 << 20
-	c := newFullCache(t, cacheValues["string"](size), values)
-	c.raiseLimit(2 * values * size)
-	c.stallSnapshot("bgsave")
-	c.keys = 0
-	for range values {
-		c.add(1)
-		if c.overloaded() {
-			t.Errorf("writers wait after replacing %d values", c.keys)
-			break
+	servertest.Run(t, func(t *testing.T) {
+		const values, size = 20, 1 << 20
+		c := newFullCache(t, cacheValues["string"](size), values)
+		c.raiseLimit(2 * values * size)
+		c.stallSnapshot("bgsave")
+		c.keys = 0
+		for range values {
+			c.add(1)
+			if c.overloaded() {
+				t.Errorf("writers wait after replacing %d values", c.keys)
+				break
+			}
 		}
-	}
-	c.finishSnapshot()
+		c.finishSnapshot()
+	})
 }
 
 // TestBackgroundFreeEvictsNothing checks that values in the queue of the background goroutine are freed before any key
 // is evicted or any write is refused.
 func TestBackgroundFreeEvictsNothing(t *testing.T) {
+	testclock.Real(t) // commands must overlap with work in the background
 	const values = 30
 	write := cacheValues["set"](500_000)
 	t.Run("lazy eviction", func(t *testing.T) {
@@ -251,6 +262,7 @@ func TestBackgroundFreeEvictsNothing(t *testing.T) {
 // TestUnreadRepliesEvictNothing checks that values which a client has requested, but does not read, cause no further
 // evictions, and that the client is disconnected once it keeps too many of them alive.
 func TestUnreadRepliesEvictNothing(t *testing.T) {
+	testclock.Real(t) // only epoll sends values without a copy, as far as a socket takes them
 	const values = 30
 	c := newFullCache(t, cacheValues["string"](1<<20), values)
 	mget := []string{"mget"}
@@ -273,6 +285,7 @@ func TestUnreadRepliesEvictNothing(t *testing.T) {
 // TestUnreadRepliesUseNoBudget checks that a loop does not take the deleted values of unread replies for an allocation.
 // Until its next measurement, it would evict keys to make room for them.
 func TestUnreadRepliesUseNoBudget(t *testing.T) {
+	testclock.Real(t) // only epoll sends values without a copy, as far as a socket takes them
 	const size = 16 << 20
 	c := newFullCache(t, cacheValues["string"](size), 1)
 	c.raiseLimit(size)
@@ -289,6 +302,7 @@ func TestUnreadRepliesUseNoBudget(t *testing.T) {
 
 // TestUnreadRepliesAreBounded uses a client that keeps replacing a value of which it has not read the replies.
 func TestUnreadRepliesAreBounded(t *testing.T) {
+	testclock.Real(t) // only epoll sends values without a copy, as far as a socket takes them
 	const rounds = 50
 	for _, read := range [][]string{{"get", "key:0"}, {"getrange", "key:0", "0", "70000"}} {
 		t.Run(read[0], func(t *testing.T) {
@@ -312,6 +326,7 @@ func TestUnreadRepliesAreBounded(t *testing.T) {
 // TestReaderOfDeletedValuesStaysConnected checks that a client may take its time to read the values that it has
 // deleted, as long as their memory is not needed. Disconnecting it would lose them.
 func TestReaderOfDeletedValuesStaysConnected(t *testing.T) {
+	testclock.Real(t) // only epoll sends values without a copy, as far as a socket takes them
 	const values, size = 40, 1 << 20
 	c := newFullCache(t, cacheValues["string"](size), values)
 	c.raiseLimit(4 * size)
@@ -333,6 +348,7 @@ func TestReaderOfDeletedValuesStaysConnected(t *testing.T) {
 
 // TestReaderHasGracePeriod checks that a client is not disconnected as soon as the memory of its reply is needed.
 func TestReaderHasGracePeriod(t *testing.T) {
+	testclock.Real(t) // only epoll sends values without a copy, as far as a socket takes them
 	const values, size = 20, 1 << 20
 	c := newFullCache(t, cacheValues["string"](size), values)
 	c.raiseLimit(size)
@@ -352,6 +368,7 @@ func TestReaderHasGracePeriod(t *testing.T) {
 
 // TestPartOfValueIsProgress checks that a client may need longer than the grace period for one value, but may not stop.
 func TestPartOfValueIsProgress(t *testing.T) {
+	testclock.Real(t) // only epoll sends values without a copy, as far as a socket takes them
 	c := newFullCache(t, cacheValues["string"](12<<20), 3)
 	c.raiseLimit(12 << 20)
 	reader := c.server.Dial()
@@ -378,6 +395,7 @@ func TestPartOfValueIsProgress(t *testing.T) {
 // TestSlowReaderWithoutEviction checks that a server with noeviction refuses writes, instead of disconnecting a client
 // that has yet to read the values that it has deleted.
 func TestSlowReaderWithoutEviction(t *testing.T) {
+	testclock.Real(t) // only epoll sends values without a copy, as far as a socket takes them
 	const values, size = 30, 1 << 20
 	c := newFullCache(t, cacheValues["string"](size), values)
 	c.Want("config set maxmemory-policy noeviction", "OK")
@@ -405,6 +423,7 @@ func TestSlowReaderWithoutEviction(t *testing.T) {
 // TestFullServerRefusesWrites checks that nothing lets a write slip through on a server that cannot get below
 // maxmemory: neither resetting the statistics, nor running out of time while freeing deleted values.
 func TestFullServerRefusesWrites(t *testing.T) {
+	testclock.Real(t) // computing must take time
 	c := newFullCache(t, cacheValues["set"](2<<20), 8)
 	c.Want("config set maxmemory-policy noeviction maxmemory-eviction-tenacity 0 maxmemory 1", "OK")
 	for i := range c.keys {

@@ -5,11 +5,13 @@ import (
 	"testing"
 
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // TestEvictionContinuesInBackground checks that a command with a short eviction limit runs although memory is far over
 // maxmemory, and that the cron evicts the rest.
 func TestEvictionContinuesInBackground(t *testing.T) {
+	testclock.Real(t) // computing must take time
 	ts := servertest.Start(t, 2)
 	c := ts.Dial()
 	used := func() int {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // largeReplies lists commands that reply with large strings, and commands that change or free those strings. VALUE
@@ -49,6 +50,7 @@ var largeReplies = []struct{ put, ask, reply, changes string }{
 // TestZeroCopyRepliesAreStable checks that a client that reads late gets each large string as it was when the command
 // ran, whatever has happened to the key since.
 func TestZeroCopyRepliesAreStable(t *testing.T) {
+	testclock.Real(t) // only epoll sends values without a copy, as far as a socket takes them
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -116,6 +118,7 @@ func readLate(t *testing.T, ts *servertest.Server, put, ask, reply, change strin
 // TestSlowReadersHoldNoCopies checks that pinned values do not count as client memory until their keys are deleted, and
 // that they are freed when the clients disconnect.
 func TestSlowReadersHoldNoCopies(t *testing.T) {
+	testclock.Real(t) // only epoll sends values without a copy, as far as a socket takes them
 	const size, clients = 1 << 20, 10
 	ts := servertest.Start(t, 2)
 	caller := ts.Dial()
@@ -159,6 +162,7 @@ func TestSlowReadersHoldNoCopies(t *testing.T) {
 }
 
 func TestUnsharedOutputIsPartOfShared(t *testing.T) {
+	testclock.Real(t) // only epoll sends values without a copy, as far as a socket takes them
 	c := servertest.Start(t, 1).Dial()
 	c.Want("setrange k 99999 x", "100000")
 	for _, line := range []string{"multi", "get k", "del k", "client info"} {

@@ -11,9 +11,9 @@ import (
 	"vermilion/internal/testutil/oracletest"
 )
 
-var monitorHead = regexp.MustCompile(`^\d+\.\d{6} \[(\d+) unix:[^ ]+\]`)
+var monitorHead = regexp.MustCompile(`^\d+\.\d{6} \[(\d+) (?:unix:[^ ]+|127\.0\.0\.1:\d+)\]`)
 
-// monitored returns a MONITOR line without the time and the socket path.
+// monitored returns a MONITOR line without the time and the client's address.
 func monitored(line string) string { return monitorHead.ReplaceAllString(line, "[$1]") }
 
 // monitoredCommands are run one at a time while another client monitors, so their lines arrive in order.
@@ -50,42 +50,44 @@ func TestMonitorShowsWhatRedisShows(t *testing.T) {
 }
 
 func TestMonitorOnAllLoops(t *testing.T) {
-	ts := servertest.Start(t, 3)
-	clients := make([]*servertest.Client, 6) // two on each loop
-	for i := range clients {
-		clients[i] = ts.Dial()
-	}
-	id := strconv.FormatInt(clients[2].Do("CLIENT", "ID").Int, 10)
-	for _, c := range clients[:3] {
-		c.Want("monitor", "OK")
-		c.Send("MONITOR") // no reply
-		c.Want("get x", "-ERR Replica can't interact with the keyspace")
-		if f := servertest.ClientFields(c.Do("CLIENT", "INFO").Str); f["flags"] != "OU" {
-			t.Errorf("flags %s", f["flags"])
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 3)
+		clients := make([]*servertest.Client, 6) // two on each loop
+		for i := range clients {
+			clients[i] = ts.Dial()
 		}
-	}
-	// Each client sees the commands of the later ones, and its own command after the reply.
-	for i, c := range clients[:3] {
-		for range 3 - i {
-			if line := monitored(c.Receive().Str); line != `[0] "CLIENT" "INFO"` {
-				t.Errorf("got %s", line)
+		id := strconv.FormatInt(clients[2].Do("CLIENT", "ID").Int, 10)
+		for _, c := range clients[:3] {
+			c.Want("monitor", "OK")
+			c.Send("MONITOR") // no reply
+			c.Want("get x", "-ERR Replica can't interact with the keyspace")
+			if f := servertest.ClientFields(c.Do("CLIENT", "INFO").Str); f["flags"] != "O" {
+				t.Errorf("flags %s", f["flags"])
 			}
 		}
-	}
-	const n = 60
-	for i := range n {
-		clients[3+i%3].Want("incr k", strconv.Itoa(i+1))
-	}
-	for _, c := range clients[:3] {
-		for range n {
-			if line := monitored(c.Receive().Str); line != `[0] "incr" "k"` {
-				t.Fatalf("got %s", line)
+		// Each client sees the commands of the later ones, and its own command after the reply.
+		for i, c := range clients[:3] {
+			for range 3 - i {
+				if line := monitored(c.Receive().Str); line != `[0] "CLIENT" "INFO"` {
+					t.Errorf("got %s", line)
+				}
 			}
 		}
-	}
-	clients[0].Want("reset", "RESET")
-	clients[1].Conn.Close()
-	clients[3].Want("client kill skipme yes id "+id, "1")
-	clients[3].Await("nobody monitors", func() bool { return !strings.Contains(clients[3].Do("CLIENT", "LIST").Str, "flags=O") })
-	clients[0].Want("get k", "60")
+		const n = 60
+		for i := range n {
+			clients[3+i%3].Want("incr k", strconv.Itoa(i+1))
+		}
+		for _, c := range clients[:3] {
+			for range n {
+				if line := monitored(c.Receive().Str); line != `[0] "incr" "k"` {
+					t.Fatalf("got %s", line)
+				}
+			}
+		}
+		clients[0].Want("reset", "RESET")
+		clients[1].Conn.Close()
+		clients[3].Want("client kill skipme yes id "+id, "1")
+		clients[3].Await("nobody monitors", func() bool { return !strings.Contains(clients[3].Do("CLIENT", "LIST").Str, "flags=O") })
+		clients[0].Want("get k", "60")
+	})
 }

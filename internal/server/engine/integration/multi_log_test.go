@@ -139,6 +139,7 @@ func TestLogAgainstRedis(t *testing.T) {
 	var mu sync.Mutex
 	var got []string
 	ts := servertest.Start(t, 2, func(s *server.Server) {
+		s.Cfg.Journal = false // it would replace the hook
 		s.Space.Hooks.Log = func(_ *keyspace.Worker, db int, argv ...[]byte) {
 			mu.Lock()
 			defer mu.Unlock()

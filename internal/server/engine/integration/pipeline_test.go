@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/server/servertest"
 	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // TestStatesWithinPipelines sends random pipelines in which single-key commands follow commands that change the
@@ -101,6 +102,7 @@ func TestRenameWithinPipelines(t *testing.T) {
 // The parser's memory for a fragmented command with very many arguments is freed when the client continues with small
 // commands.
 func TestLargeCommandLeavesNoMemory(t *testing.T) {
+	testclock.Real(t) // it measures the heap, which the simulated network would share
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()
 	heap := func() uint64 {

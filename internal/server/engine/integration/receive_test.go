@@ -10,6 +10,7 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // largeValue returns a value in which no two pages are equal.
@@ -42,28 +43,31 @@ func sendHalf(c, other *servertest.Client, commands []byte) (finish func()) {
 
 // TestLargeSetWithConcurrentChanges runs other commands while the value of a large SET is being read into its stripe.
 func TestLargeSetWithConcurrentChanges(t *testing.T) {
-	ts := servertest.Start(t, 2)
-	c, other := ts.Dial(), ts.Dial()
-	for i, meanwhile := range []string{
-		"ping", "set k other", "flushall", "flushall async", "debug reload", "swapdb 0 1", "bgsave", "memory purge",
-		"client pause 50 write", "debug sleep 1.3", "eval 'for i=1,1e6 do end' 1 k",
-	} {
-		value := largeValue(300_000+i*4093, i)
-		commands := resp.AppendCommand(nil, "SET", "k", value, "EX", "1000")
-		commands = resp.AppendCommand(commands, "APPEND", "k", "appended")
-		finish := sendHalf(c, other, resp.AppendCommand(commands, "GET", "k"))
-		other.Line(meanwhile)
-		other.Want("ping", "PONG")
-		finish()
-		set, length, got := servertest.Flat(c.Receive()), c.Receive().Int, servertest.Flat(c.Receive())
-		if right := got == "$"+value+"appended"; set != "+OK" || length != int64(len(value)+8) || !right {
-			t.Errorf("%s: SET replied %s, APPEND %d; the value is right: %v", meanwhile, set, length, right)
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 2)
+		c, other := ts.Dial(), ts.Dial()
+		for i, meanwhile := range []string{
+			"ping", "set k other", "flushall", "flushall async", "debug reload", "swapdb 0 1", "bgsave", "memory purge",
+			"client pause 50 write", "debug sleep 1.3", "eval 'for i=1,1e6 do end' 1 k",
+		} {
+			value := largeValue(300_000+i*4093, i)
+			commands := resp.AppendCommand(nil, "SET", "k", value, "EX", "1000")
+			commands = resp.AppendCommand(commands, "APPEND", "k", "appended")
+			finish := sendHalf(c, other, resp.AppendCommand(commands, "GET", "k"))
+			other.Line(meanwhile)
+			other.Want("ping", "PONG")
+			finish()
+			set, length, got := servertest.Flat(c.Receive()), c.Receive().Int, servertest.Flat(c.Receive())
+			if right := got == "$"+value+"appended"; set != "+OK" || length != int64(len(value)+8) || !right {
+				t.Errorf("%s: SET replied %s, APPEND %d; the value is right: %v", meanwhile, set, length, right)
+			}
 		}
-	}
+	})
 }
 
 // TestLargeSetDuringBusyScript closes the connection, which needs the stripe's lock, while a script holds the gate.
 func TestLargeSetDuringBusyScript(t *testing.T) {
+	testclock.Real(t) // a slow script would stop the simulated clock
 	ts := servertest.Start(t, 1)
 	c, ending, script, other := ts.Dial(), ts.Dial(), ts.Dial(), ts.Dial()
 	other.Want("config set busy-reply-threshold 10", "OK")
@@ -84,29 +88,32 @@ func TestLargeSetDuringBusyScript(t *testing.T) {
 
 // TestLargeSetsOfAllForms includes options and key names that do not fit in the space reserved around the value.
 func TestLargeSetsOfAllForms(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	old := largeValue(100_000, 0)
-	for i, form := range []string{
-		"set k V", "setex k 100 V", "psetex k 100000 V", "getset k V", "set k V get", "set k V ifeq OLD",
-		"set " + strings.Repeat("k", 600) + " V", "mset k V",
-	} {
-		words, value := strings.Fields(form), largeValue(200_000, i+1)
-		c.Do("SET", words[1], old)
-		for k, w := range words {
-			words[k] = strings.NewReplacer("V", value, "OLD", old).Replace(w)
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		old := largeValue(100_000, 0)
+		for i, form := range []string{
+			"set k V", "setex k 100 V", "psetex k 100000 V", "getset k V", "set k V get", "set k V ifeq OLD",
+			"set " + strings.Repeat("k", 600) + " V", "mset k V",
+		} {
+			words, value := strings.Fields(form), largeValue(200_000, i+1)
+			c.Do("SET", words[1], old)
+			for k, w := range words {
+				words[k] = strings.NewReplacer("V", value, "OLD", old).Replace(w)
+			}
+			if got := servertest.Flat(c.Do(words...)); got != "+OK" && got != "$"+old {
+				t.Errorf("%.20s: the reply is %.40s", form, got)
+			}
+			if servertest.Flat(c.Do("GET", words[1])) != "$"+value {
+				t.Errorf("%.20s: stored value differs", form)
+			}
 		}
-		if got := servertest.Flat(c.Do(words...)); got != "+OK" && got != "$"+old {
-			t.Errorf("%.20s: the reply is %.40s", form, got)
-		}
-		if servertest.Flat(c.Do("GET", words[1])) != "$"+value {
-			t.Errorf("%.20s: stored value differs", form)
-		}
-	}
+	})
 }
 
 // TestAppendDuringLargeSet covers the input that follows a value. It is in the value's block, where another client's
 // APPEND would write.
 func TestAppendDuringLargeSet(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	ts := servertest.Start(t, 2)
 	c, other := ts.Dial(), ts.Dial()
 	const rounds = 100

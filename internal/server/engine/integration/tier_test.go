@@ -23,9 +23,11 @@ func (*vainTier) HasWaiters() bool          { return false }
 func (*vainTier) ReadBytes() int64          { return 0 }
 
 func TestWriteIsRefusedIfTheTierGivesUpAfterAdmission(t *testing.T) {
-	tier := new(vainTier)
-	c := servertest.Start(t, 1, servertest.PauseCron, func(s *server.Server) { s.Hooks.Tier = tier }).Dial()
-	c.Want("config set maxmemory 1", "OK")
-	tier.canSpill.Store(true)
-	c.Want("set k v", "-OOM command not allowed when used memory > 'maxmemory'.")
+	servertest.Run(t, func(t *testing.T) {
+		tier := new(vainTier)
+		c := servertest.Start(t, 1, servertest.PauseCron, func(s *server.Server) { s.Hooks.Tier = tier }).Dial()
+		c.Want("config set maxmemory 1", "OK")
+		tier.canSpill.Store(true)
+		c.Want("set k v", "-OOM command not allowed when used memory > 'maxmemory'.")
+	})
 }

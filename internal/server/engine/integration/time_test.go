@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // stampScript stores TIME in the key given as its argument, and fails if the stored time is later.
@@ -16,6 +17,7 @@ return redis.call('SET', ARGV[1], string.format('%.0f', now))`
 // TestTimeAcrossLoops has clients of several event loops compete for one key, with commands that fail if they see an
 // earlier time than the previous command.
 func TestTimeAcrossLoops(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	const loops, rounds, depth = 4, 150, 16
 	ts := servertest.Start(t, loops)
 	var clients []*servertest.Client

@@ -133,46 +133,50 @@ func TestTransactionsAgainstRedis(t *testing.T) {
 
 // Commands with a Valkey-only option reject other extra arguments before they run or are queued, as in Redis.
 func TestExtraArguments(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	c.Want("exec x", "-EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command")
-	c.Want("multi", "OK")
-	c.Want("sismember s m xx", "QUEUED")
-	c.Want("sismember s m x", "-ERR wrong number of arguments for 'sismember' command")
-	c.Want("move k 1 replace x", "-ERR wrong number of arguments for 'move' command")
-	c.Want("exec", "-EXECABORT Transaction discarded because of previous errors.")
-	c.Want("sismember s m xx", "-1")
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		c.Want("exec x", "-EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command")
+		c.Want("multi", "OK")
+		c.Want("sismember s m xx", "QUEUED")
+		c.Want("sismember s m x", "-ERR wrong number of arguments for 'sismember' command")
+		c.Want("move k 1 replace x", "-ERR wrong number of arguments for 'move' command")
+		c.Want("exec", "-EXECABORT Transaction discarded because of previous errors.")
+		c.Want("sismember s m xx", "-1")
+	})
 }
 
 // TestExecConditions checks that EXEC runs nothing unless all its conditions hold.
 func TestExecConditions(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	c.Want("set a 1", "OK")
-	c.Want("rpush list x", "1")
-	const ran, not = "*[+OK ]", "null"
-	for conditions, want := range map[string]string{
-		"ifeq a 1": ran, "ifeq a 2": not, "ifeq none 1": not, "ifne a 1": not, "IFNE a 2": ran, "ifne none 1": ran,
-		"nx a": not, "nx none": ran, "xx a": ran, "xx none": not, "xx list": ran,
-		"xx a ifeq a 1 nx none": ran, "xx a ifeq a 1 xx none": not, "xx none ifeq list x": not,
-		"ifeq list x": "-EXECABORT Transaction discarded because of: " + command.ErrWrongType,
-		"ifeq a":      "-EXECABORT Transaction discarded because of: invalid check condition syntax",
-		"xx none a":   "-EXECABORT Transaction discarded because of: invalid check condition syntax",
-	} {
-		c.Want("set ran 0", "OK")
-		c.Want("multi", "OK")
-		c.Want("set ran 1", "QUEUED")
-		c.Want("exec "+conditions, want)
-		if want == ran {
-			c.Want("get ran", "1")
-		} else {
-			c.Want("get ran", "0")
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		c.Want("set a 1", "OK")
+		c.Want("rpush list x", "1")
+		const ran, not = "*[+OK ]", "null"
+		for conditions, want := range map[string]string{
+			"ifeq a 1": ran, "ifeq a 2": not, "ifeq none 1": not, "ifne a 1": not, "IFNE a 2": ran, "ifne none 1": ran,
+			"nx a": not, "nx none": ran, "xx a": ran, "xx none": not, "xx list": ran,
+			"xx a ifeq a 1 nx none": ran, "xx a ifeq a 1 xx none": not, "xx none ifeq list x": not,
+			"ifeq list x": "-EXECABORT Transaction discarded because of: " + command.ErrWrongType,
+			"ifeq a":      "-EXECABORT Transaction discarded because of: invalid check condition syntax",
+			"xx none a":   "-EXECABORT Transaction discarded because of: invalid check condition syntax",
+		} {
+			c.Want("set ran 0", "OK")
+			c.Want("multi", "OK")
+			c.Want("set ran 1", "QUEUED")
+			c.Want("exec "+conditions, want)
+			if want == ran {
+				c.Want("get ran", "1")
+			} else {
+				c.Want("get ran", "0")
+			}
+			c.Want("exec", "-ERR EXEC without MULTI")
 		}
-		c.Want("exec", "-ERR EXEC without MULTI")
-	}
-	c.Want("exec nx a", "-ERR EXEC without MULTI")
-	c.Want("acl setuser bob on nopass +@all ~q", "OK")
-	c.Want("auth bob x", "OK")
-	c.Want("multi", "OK")
-	c.Want("exec xx a", "-EXECABORT Transaction discarded because of: NOPERM No permissions to access a key")
+		c.Want("exec nx a", "-ERR EXEC without MULTI")
+		c.Want("acl setuser bob on nopass +@all ~q", "OK")
+		c.Want("auth bob x", "OK")
+		c.Want("multi", "OK")
+		c.Want("exec xx a", "-EXECABORT Transaction discarded because of: NOPERM No permissions to access a key")
+	})
 }
 
 // TestClientFieldsOfTransactions compares the transaction fields of CLIENT INFO, before and during EXEC.
@@ -293,30 +297,34 @@ func TestReplyModesInTransactions(t *testing.T) {
 
 // TestTimeIsFrozenInTransactions checks that all commands of a transaction see the same time.
 func TestTimeIsFrozenInTransactions(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	for _, line := range []string{"multi", "set k v px 10", "debug sleep 0.02", "pttl k", "get k"} {
-		c.Line(line)
-	}
-	if got, want := servertest.Flat(c.Line("exec")), "*[+OK +OK :10 $v ]"; got != want {
-		t.Errorf("got %s, want %s", got, want)
-	}
-	c.Want("exists k", "0")
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		for _, line := range []string{"multi", "set k v px 10", "debug sleep 0.02", "pttl k", "get k"} {
+			c.Line(line)
+		}
+		if got, want := servertest.Flat(c.Line("exec")), "*[+OK +OK :10 $v ]"; got != want {
+			t.Errorf("got %s, want %s", got, want)
+		}
+		c.Want("exists k", "0")
+	})
 }
 
 // Queued commands count toward client-query-buffer-limit; otherwise a client could exhaust memory with them.
 func TestQueueCountsAsUnread(t *testing.T) {
-	ts := servertest.Start(t, 1)
-	c := ts.Dial()
-	c.Want("config set client-query-buffer-limit 1mb", "OK")
-	c.Want("multi", "OK")
-	value := strings.Repeat("x", 400<<10)
-	for range 2 {
-		if v := c.Do("SET", "k", value); v.Str != "QUEUED" {
-			t.Fatalf("SET: %s", v)
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 1)
+		c := ts.Dial()
+		c.Want("config set client-query-buffer-limit 1mb", "OK")
+		c.Want("multi", "OK")
+		value := strings.Repeat("x", 400<<10)
+		for range 2 {
+			if v := c.Do("SET", "k", value); v.Str != "QUEUED" {
+				t.Fatalf("SET: %s", v)
+			}
 		}
-	}
-	_, _ = c.Conn.Write(resp.AppendCommand(nil, "SET", "k", value))
-	if !c.Closed() {
-		t.Error("the connection is still open")
-	}
+		_, _ = c.Conn.Write(resp.AppendCommand(nil, "SET", "k", value))
+		if !c.Closed() {
+			t.Error("the connection is still open")
+		}
+	})
 }

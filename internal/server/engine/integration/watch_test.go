@@ -12,6 +12,7 @@ import (
 
 	"vermilion/internal/net/resp"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // transact sends a transaction in one write, and returns the reply to EXEC.
@@ -30,6 +31,7 @@ func transact(c *servertest.Client, lines ...string) resp.Value {
 // TestOptimisticLocking increments a counter with WATCH, GET, MULTI, SET and EXEC from twenty connections. No increment
 // may be lost.
 func TestOptimisticLocking(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	const clients, steps = 20, 40
 	ts := servertest.Start(t, 4)
 	var conflicts atomic.Int64
@@ -72,6 +74,7 @@ func TestOptimisticLocking(t *testing.T) {
 // TestTransactionsAreAtomic moves money between accounts from many connections; a client that reads all accounts in one
 // transaction always sees the same sum.
 func TestTransactionsAreAtomic(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	const accounts, clients, transfers, sum = 12, 8, 150, 12 * 100
 	ts := servertest.Start(t, 4)
 	var readAll []string
@@ -117,54 +120,61 @@ func TestTransactionsAreAtomic(t *testing.T) {
 
 // TestWatchersOfOneKey checks that a change on one loop reaches the watchers on all others.
 func TestWatchersOfOneKey(t *testing.T) {
-	ts := servertest.Start(t, 4)
-	caller := ts.Dial()
-	for change, want := range map[string]bool{
-		"set k v": true, "del k": true, "expire k 100": true, "flushall": true, "swapdb 0 1": true, "rename k l": true,
-		"get k": false, "touch k": false, "set other v": false, "flushdb": true, "persist k": false, "copy k l": false,
-		"swapdb 1 2": false, "incr k": true, "hset k f v": false, // WRONGTYPE
-	} {
-		caller.Do("FLUSHALL")
-		caller.Want("set k 1", "OK")
-		var watchers []*servertest.Client
-		for range 8 {
-			c := ts.Dial()
-			c.Want("watch x k", "OK")
-			c.Want("multi", "OK")
-			c.Want("incr seen", "QUEUED")
-			watchers = append(watchers, c)
-		}
-		caller.Line(change)
-		for _, c := range watchers {
-			if got := c.Do("EXEC").Null; got != want {
-				t.Errorf("%s: the transaction fails: %v, want %v", change, got, want)
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 4)
+		caller := ts.Dial()
+		for change, want := range map[string]bool{
+			"set k v": true, "del k": true, "expire k 100": true, "flushall": true, "swapdb 0 1": true,
+			"rename k l": true,
+			"get k":      false, "touch k": false, "set other v": false, "flushdb": true, "persist k": false,
+			"copy k l":   false,
+			"swapdb 1 2": false, "incr k": true, "hset k f v": false, // WRONGTYPE
+		} {
+			caller.Do("FLUSHALL")
+			caller.Want("set k 1", "OK")
+			var watchers []*servertest.Client
+			for range 8 {
+				c := ts.Dial()
+				c.Want("watch x k", "OK")
+				c.Want("multi", "OK")
+				c.Want("incr seen", "QUEUED")
+				watchers = append(watchers, c)
 			}
-			c.Conn.Close()
+			caller.Line(change)
+			for _, c := range watchers {
+				if got := c.Do("EXEC").Null; got != want {
+					t.Errorf("%s: the transaction fails: %v, want %v", change, got, want)
+				}
+				c.Conn.Close()
+			}
 		}
-	}
+	})
 }
 
 // TestUnwatchingCommands checks that each of these commands ends the watch.
 func TestUnwatchingCommands(t *testing.T) {
-	ts := servertest.Start(t, 2)
-	caller, c := ts.Dial(), ts.Dial()
-	for _, how := range []string{"unwatch", "reset", "multi|discard", "multi|ping|exec", "multi|nosuch|exec", "multi|exec x", "set k 1|multi|exec",
-		"set k 1|unwatch", "set k 1|reset", "set k 1|multi|discard", "multi|watch k|unwatch|exec"} {
-		c.Want("watch k", "OK")
-		for line := range strings.SplitSeq(how, "|") {
-			c.Line(line)
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 2)
+		caller, c := ts.Dial(), ts.Dial()
+		for _, how := range []string{"unwatch", "reset", "multi|discard", "multi|ping|exec", "multi|nosuch|exec", "multi|exec x", "set k 1|multi|exec",
+			"set k 1|unwatch", "set k 1|reset", "set k 1|multi|discard", "multi|watch k|unwatch|exec"} {
+			c.Want("watch k", "OK")
+			for line := range strings.SplitSeq(how, "|") {
+				c.Line(line)
+			}
+			caller.Do("SET", "k", "2")
+			c.Want("multi", "OK")
+			c.Want("ping", "QUEUED")
+			if c.Do("EXEC").Null {
+				t.Errorf("after %s the key is still watched", how)
+			}
 		}
-		caller.Do("SET", "k", "2")
-		c.Want("multi", "OK")
-		c.Want("ping", "QUEUED")
-		if c.Do("EXEC").Null {
-			t.Errorf("after %s the key is still watched", how)
-		}
-	}
+	})
 }
 
 // TestDisconnectedWatchersAreFreed checks that no reference to a closed session remains, however it was closed.
 func TestDisconnectedWatchersAreFreed(t *testing.T) {
+	testclock.Real(t)            // the garbage collector runs cleanups outside the simulation
 	ts := servertest.Start(t, 1) // one loop, whose clock drops its reference to a session when it serves another
 	caller := ts.Dial()
 	for name, leave := range map[string]func(c *servertest.Client){
@@ -205,22 +215,24 @@ func TestDisconnectedWatchersAreFreed(t *testing.T) {
 
 // TestWatchInMixedDatabases checks that a watch stays with the database that was selected at WATCH, even across SWAPDB.
 func TestWatchInMixedDatabases(t *testing.T) {
-	ts := servertest.Start(t, 3)
-	caller, c := ts.Dial(), ts.Dial()
-	caller.Want("select 1", "OK")
-	for i, step := range []struct {
-		change string
-		fails  bool
-	}{{"set k 1", true}, {"set l 1", false}, {"flushdb", true}, {"flushdb", false}, {"set k 1", true}} {
-		c.Want("select 1", "OK")
-		c.Want("watch k", "OK")
-		c.Want("select 0", "OK")
-		caller.Line(step.change)
-		c.Want("multi", "OK")
-		c.Want(fmt.Sprint("set k ", i), "QUEUED")
-		if got := c.Do("EXEC").Null; got != step.fails {
-			t.Errorf("step %d, %s: the transaction fails: %v", i, step.change, got)
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 3)
+		caller, c := ts.Dial(), ts.Dial()
+		caller.Want("select 1", "OK")
+		for i, step := range []struct {
+			change string
+			fails  bool
+		}{{"set k 1", true}, {"set l 1", false}, {"flushdb", true}, {"flushdb", false}, {"set k 1", true}} {
+			c.Want("select 1", "OK")
+			c.Want("watch k", "OK")
+			c.Want("select 0", "OK")
+			caller.Line(step.change)
+			c.Want("multi", "OK")
+			c.Want(fmt.Sprint("set k ", i), "QUEUED")
+			if got := c.Do("EXEC").Null; got != step.fails {
+				t.Errorf("step %d, %s: the transaction fails: %v", i, step.change, got)
+			}
 		}
-	}
-	caller.Want("get k", "1")
+		caller.Want("get k", "1")
+	})
 }

@@ -8,6 +8,7 @@ import (
 
 	"vermilion/internal/server/servertest"
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/internal/testutil/testclock"
 )
 
 func TestSlowlogKeepsWhatRedisKeeps(t *testing.T) {
@@ -47,25 +48,28 @@ func TestSlowlogKeepsWhatRedisKeeps(t *testing.T) {
 }
 
 func TestSlowlogOfTransactions(t *testing.T) {
-	ts := servertest.Start(t, 1)
-	c := ts.Dial()
-	c.Want("config set slowlog-log-slower-than 100000", "OK")
-	c.Want("multi", "OK")
-	c.Want("debug sleep 0.11", "QUEUED")
-	c.Line("exec")
-	c.Want("config set slowlog-log-slower-than -1", "OK")
-	var names []string
-	for _, e := range c.Do("SLOWLOG", "GET").Elems {
-		names = append(names, e.Elems[3].Elems[0].Str)
-	}
-	// On a busy machine others may have been slow, but EXEC never has an entry of its own.
-	if !slices.Contains(names, "debug") || slices.Contains(names, "exec") {
-		t.Errorf("got %q", names)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 1)
+		c := ts.Dial()
+		c.Want("config set slowlog-log-slower-than 100000", "OK")
+		c.Want("multi", "OK")
+		c.Want("debug sleep 0.11", "QUEUED")
+		c.Line("exec")
+		c.Want("config set slowlog-log-slower-than -1", "OK")
+		var names []string
+		for _, e := range c.Do("SLOWLOG", "GET").Elems {
+			names = append(names, e.Elems[3].Elems[0].Str)
+		}
+		// On a busy machine others may have been slow, but EXEC never has an entry of its own.
+		if !slices.Contains(names, "debug") || slices.Contains(names, "exec") {
+			t.Errorf("got %q", names)
+		}
+	})
 }
 
 // TestSlowlogCPUTime runs one command that sleeps and one that computes. Only the second must report CPU time.
 func TestSlowlogCPUTime(t *testing.T) {
+	testclock.Real(t) // it measures CPU time
 	ts := servertest.Start(t, 1)
 	c := ts.Dial()
 	c.Want("config set slowlog-log-slower-than 10000", "OK")
@@ -91,18 +95,20 @@ func TestSlowlogCPUTime(t *testing.T) {
 
 // Log entries outlive their client, so it must not be able to make them large.
 func TestLogsTruncateLongNames(t *testing.T) {
-	ts := servertest.Start(t, 1)
-	admin, c := ts.Dial(), ts.Dial()
-	admin.Want("CONFIG SET slowlog-log-slower-than 0", "OK")
-	admin.Want("ACL SETUSER reader on >secret ~app:* +get", "OK")
-	long := strings.Repeat("x", 100_000)
-	c.Do("CLIENT", "SETNAME", long)
-	c.Do("AUTH", long, "wrong")
-	c.Want("AUTH reader secret", "OK")
-	c.Do("GET", long)
-	for _, line := range []string{"SLOWLOG GET -1", "ACL LOG"} {
-		if log := servertest.Flat(admin.Line(line)); len(log) >= len(long) || !strings.Contains(log, "xxx... (") {
-			t.Errorf("%s: got %d bytes, want truncated names", line, len(log))
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 1)
+		admin, c := ts.Dial(), ts.Dial()
+		admin.Want("CONFIG SET slowlog-log-slower-than 0", "OK")
+		admin.Want("ACL SETUSER reader on >secret ~app:* +get", "OK")
+		long := strings.Repeat("x", 100_000)
+		c.Do("CLIENT", "SETNAME", long)
+		c.Do("AUTH", long, "wrong")
+		c.Want("AUTH reader secret", "OK")
+		c.Do("GET", long)
+		for _, line := range []string{"SLOWLOG GET -1", "ACL LOG"} {
+			if log := servertest.Flat(admin.Line(line)); len(log) >= len(long) || !strings.Contains(log, "xxx... (") {
+				t.Errorf("%s: got %d bytes, want truncated names", line, len(log))
+			}
 		}
-	}
+	})
 }

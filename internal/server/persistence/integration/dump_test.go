@@ -85,53 +85,57 @@ func runLines(t *testing.T, c *servertest.Client, lines string) (replies string)
 // DUMP, MIGRATE and COPY keep everything that a save keeps, and a payload is no newer than the value requires.
 func TestCopiesKeepWhatASaveKeeps(t *testing.T) {
 	t.Parallel()
-	port := servertest.FreePort(t)
-	c := servertest.Start(t, 1).Dial()
-	target := servertest.Start(t, 1, func(s *server.Server) { s.Cfg.Port = port }).Dial()
-	typeNames := map[string]bool{}
-	for _, v := range valueStates {
-		runLines(t, c, "flushall;"+v.create)
-		typeNames[c.Line("type k").Str] = true
-		inspect := v.inspect + "; debug digest-value k"
-		payload := c.Line("dump k").Str
-		if version := payload[len(payload)-10]; version != v.version {
-			t.Errorf("%s: the payload has version %d, want %d", v.create, version, v.version)
-		}
-		canCopy := c.Line("copy k copy").Str != "ERR not supported for this module key"
-		runLines(t, c, fmt.Sprintf("migrate 127.0.0.1 %d k 0 60000 copy replace; debug reload", port))
-		want := runLines(t, c, inspect)
-		got := map[string]string{"MIGRATE": runLines(t, target, inspect)}
-		if canCopy {
-			runLines(t, c, "rename copy k")
-			got["COPY"] = runLines(t, c, inspect)
-		}
-		if reply := c.Do("restore", "k", "0", payload, "replace"); reply.IsError() {
-			t.Fatalf("%s: RESTORE: %s", v.create, reply.Str)
-		}
-		got["RESTORE"] = runLines(t, c, inspect)
-		for how, state := range got {
-			if state != want {
-				t.Errorf("%s: after %s:\n%safter a reload:\n%s", v.create, how, state, want)
+	servertest.Run(t, func(t *testing.T) {
+		port := servertest.FreePort(t)
+		c := servertest.Start(t, 1).Dial()
+		target := servertest.Start(t, 1, func(s *server.Server) { s.Cfg.Port = port }).Dial()
+		typeNames := map[string]bool{}
+		for _, v := range valueStates {
+			runLines(t, c, "flushall;"+v.create)
+			typeNames[c.Line("type k").Str] = true
+			inspect := v.inspect + "; debug digest-value k"
+			payload := c.Line("dump k").Str
+			if version := payload[len(payload)-10]; version != v.version {
+				t.Errorf("%s: the payload has version %d, want %d", v.create, version, v.version)
+			}
+			canCopy := c.Line("copy k copy").Str != "ERR not supported for this module key"
+			runLines(t, c, fmt.Sprintf("migrate 127.0.0.1 %d k 0 60000 copy replace; debug reload", port))
+			want := runLines(t, c, inspect)
+			got := map[string]string{"MIGRATE": runLines(t, target, inspect)}
+			if canCopy {
+				runLines(t, c, "rename copy k")
+				got["COPY"] = runLines(t, c, inspect)
+			}
+			if reply := c.Do("restore", "k", "0", payload, "replace"); reply.IsError() {
+				t.Fatalf("%s: RESTORE: %s", v.create, reply.Str)
+			}
+			got["RESTORE"] = runLines(t, c, inspect)
+			for how, state := range got {
+				if state != want {
+					t.Errorf("%s: after %s:\n%safter a reload:\n%s", v.create, how, state, want)
+				}
 			}
 		}
-	}
-	if len(typeNames) != int(entry.NumTypes) {
-		t.Errorf("the cases cover %d of %d types: %v", len(typeNames), entry.NumTypes, typeNames)
-	}
+		if len(typeNames) != int(entry.NumTypes) {
+			t.Errorf("the cases cover %d of %d types: %v", len(typeNames), entry.NumTypes, typeNames)
+		}
+	})
 }
 
 // Commands keep a stream's settings too, even if they were the defaults of the server that wrote them.
 func TestRewriteAsCommandsKeepsStreamSettings(t *testing.T) {
 	t.Parallel()
-	disk := faulty.New(1)
-	ts := servertest.StartWithAOF(t, disk)
-	c := ts.Dial()
-	runLines(t, c, "config set aof-use-rdb-preamble no stream-idmp-duration 500; xadd k 1-1 f v; bgrewriteaof")
-	c.AwaitField("aof_rewrites", "1")
-	want := runLines(t, c, inspectStream)
-	ts.StopAfterAOFWrite()
-	disk.Kill()
-	if got := runLines(t, servertest.StartWithAOF(t, disk).Dial(), inspectStream); got != want {
-		t.Errorf("after the restart:\n%sbefore:\n%s", got, want)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		disk := faulty.New(1)
+		ts := servertest.StartWithAOF(t, disk)
+		c := ts.Dial()
+		runLines(t, c, "config set aof-use-rdb-preamble no stream-idmp-duration 500; xadd k 1-1 f v; bgrewriteaof")
+		c.AwaitField("aof_rewrites", "1")
+		want := runLines(t, c, inspectStream)
+		ts.StopAfterAOFWrite()
+		disk.Kill()
+		if got := runLines(t, servertest.StartWithAOF(t, disk).Dial(), inspectStream); got != want {
+			t.Errorf("after the restart:\n%sbefore:\n%s", got, want)
+		}
+	})
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/server/servertest"
 	"vermilion/internal/testutil/faulty"
+	"vermilion/internal/testutil/testclock"
 )
 
 // startSyncingAlways returns a server with appendfsync always, and a client for diagnostic commands.
@@ -95,88 +95,95 @@ func TestRepliesWaitForWhatTheyReveal(t *testing.T) {
 		{"HELLO 3; CLIENT TRACKING on; GET k", "SET k x", "", "invalidate"},
 	} {
 		t.Run(fmt.Sprint(test), func(t *testing.T) {
-			disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
-			ts, monitor := startSyncingAlways(t, disk.FS)
-			monitor.Want("CONFIG SET notify-keyspace-events E$", "OK")
-			monitor.Want("SET k old", "OK")
-			monitor.Want("SETRANGE large 200000 x", "200001")
-			var reader *servertest.Client
-			if test.before != "" {
-				reader = sendAndAwait(ts, monitor, test.before)
-			}
-			disk.stall(t)
-			ts.Dial().Send(servertest.Words(test.write)...)
-			servertest.Await(t, "the sync of the write", disk.stalled)
-			if test.after != "" {
-				reader = sendAndAwait(ts, monitor, test.after)
-			}
-			if hasReceived(reader, test.reply) {
-				t.Fatal("the reply was sent before the write was durable")
-			}
-			disk.release()
-			awaitText(reader, test.reply)
+			servertest.Run(t, func(t *testing.T) {
+				disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
+				ts, monitor := startSyncingAlways(t, disk.FS)
+				monitor.Want("CONFIG SET notify-keyspace-events E$", "OK")
+				monitor.Want("SET k old", "OK")
+				monitor.Want("SETRANGE large 200000 x", "200001")
+				var reader *servertest.Client
+				if test.before != "" {
+					reader = sendAndAwait(ts, monitor, test.before)
+				}
+				disk.stall(t)
+				ts.Dial().Send(servertest.Words(test.write)...)
+				servertest.Await(t, "the sync of the write", disk.stalled)
+				if test.after != "" {
+					reader = sendAndAwait(ts, monitor, test.after)
+				}
+				if hasReceived(reader, test.reply) {
+					t.Fatal("the reply was sent before the write was durable")
+				}
+				disk.release()
+				awaitText(reader, test.reply)
+			})
 		})
 	}
 }
 
 func TestStalledSyncDoesNotDelayOtherKeys(t *testing.T) {
-	disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
-	ts, c := startSyncingAlways(t, disk.FS)
-	c.Want("SET other old", "OK")
-	const collisionMask = 1<<14 - 1 // the keys must not share an entry in the table of offsets
-	key, other := "k", ts.Space.Key([]byte("other"))
-	for ts.Space.Key([]byte(key)).Hash&collisionMask == other.Hash&collisionMask {
-		key += "k"
-	}
-	disk.stall(t)
-	writer := sendAndAwait(ts, c, "INCR "+key)
-	servertest.Await(t, "the sync", disk.stalled)
-	for range ts.Loops {
-		c := ts.Dial()
-		c.Want("GET other", "old")
-		c.Want("SETNX other new", "0")
-		c.Want(`EVAL "return redis.call('get', KEYS[1])" 1 other`, "old")
-		c.Want("PING", "PONG")
-		c.AwaitField("aof_enabled", "1")
-	}
-	disk.release()
-	awaitText(writer, ":1")
+	servertest.Run(t, func(t *testing.T) {
+		disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
+		ts, c := startSyncingAlways(t, disk.FS)
+		c.Want("SET other old", "OK")
+		const collisionMask = 1<<14 - 1 // the keys must not share an entry in the table of offsets
+		key, other := "k", ts.Space.Key([]byte("other"))
+		for ts.Space.Key([]byte(key)).Hash&collisionMask == other.Hash&collisionMask {
+			key += "k"
+		}
+		disk.stall(t)
+		writer := sendAndAwait(ts, c, "INCR "+key)
+		servertest.Await(t, "the sync", disk.stalled)
+		for range ts.Loops {
+			c := ts.Dial()
+			c.Want("GET other", "old")
+			c.Want("SETNX other new", "0")
+			c.Want(`EVAL "return redis.call('get', KEYS[1])" 1 other`, "old")
+			c.Want("PING", "PONG")
+			c.AwaitField("aof_enabled", "1")
+		}
+		disk.release()
+		awaitText(writer, ":1")
+	})
 }
 
 // TestHeldRepliesSurviveChanges checks that a held reply still waits, and still arrives, after each event.
 func TestHeldRepliesSurviveChanges(t *testing.T) {
 	for _, event := range []string{"CONFIG SET appendonly no", "BGREWRITEAOF", "half-close", "idle timeout"} {
 		t.Run(event, func(t *testing.T) {
-			disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
-			ts, monitor := startSyncingAlways(t, disk.FS)
-			disk.stall(t)
-			writer := sendAndAwait(ts, monitor, "INCR k")
-			switch event {
-			case "half-close":
-				_ = writer.Conn.(*net.UnixConn).CloseWrite()
-			case "idle timeout":
-				var later []*servertest.Client // one on each loop
-				for range ts.Loops {
-					later = append(later, ts.Dial())
+			servertest.Run(t, func(t *testing.T) {
+				disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
+				ts, monitor := startSyncingAlways(t, disk.FS)
+				disk.stall(t)
+				writer := sendAndAwait(ts, monitor, "INCR k")
+				switch event {
+				case "half-close":
+					_ = writer.Conn.(interface{ CloseWrite() error }).CloseWrite()
+				case "idle timeout":
+					var later []*servertest.Client // one on each loop
+					for range ts.Loops {
+						later = append(later, ts.Dial())
+					}
+					monitor.Send("CONFIG", "SET", "timeout", "1")
+					for _, c := range later {
+						c.Closed()
+					}
+				default:
+					ts.Dial().Send(servertest.Words(event)...)
 				}
-				monitor.Send("CONFIG", "SET", "timeout", "1")
-				for _, c := range later {
-					c.Closed()
+				if hasReceived(writer, ":1") {
+					t.Fatal("the reply was sent before the write was durable")
 				}
-			default:
-				ts.Dial().Send(servertest.Words(event)...)
-			}
-			if hasReceived(writer, ":1") {
-				t.Fatal("the reply was sent before the write was durable")
-			}
-			disk.release()
-			awaitText(writer, ":1")
+				disk.release()
+				awaitText(writer, ":1")
+			})
 		})
 	}
 }
 
 // TestNoClientIsAheadOfTheDisk lets clients observe a counter in several ways while others increment it.
 func TestNoClientIsAheadOfTheDisk(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	disk := faulty.New(1)
 	ts, c := startSyncingAlways(t, disk)
 	c.Want("CONFIG SET notify-keyspace-events K$", "OK")

@@ -28,6 +28,7 @@ import (
 	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/faulty"
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // In the templates of writes, # stands for the number of a key, % for that of an element, and @ for a text.
@@ -121,6 +122,7 @@ func startParallelSaver(t *testing.T) *parallelSaver {
 	s := &parallelSaver{t: t, files: files, atStart: make(chan map[string]digest.Sum, 1)}
 	manyCores := func(cfg *config.Config) { cfg.AutoIoThreads = 64 }
 	s.Server = servertest.StartConfigured(t, 2, manyCores, data, func(srv *server.Server) {
+		srv.Cfg.Save = nil // with save rules, FLUSHALL would take a snapshot of its own
 		observe := func() { s.atStart <- digests(srv.Space.GateHolder()) }
 		srv.Hooks.Sections[0] = startObserver{srv.Hooks.Sections[0], observe}
 	})
@@ -312,6 +314,7 @@ func takeParallelSnapshots(t *testing.T, seed uint64, writes []string, check fun
 
 // TestParallelSnapshots checks that snapshots with several walkers equal the dataset at their start.
 func TestParallelSnapshots(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
@@ -347,26 +350,28 @@ func TestParallelSnapshotsAgainstRedis(t *testing.T) {
 // TestHelpersStopForStalledDisk checks that helpers work while the main walker waits for the disk, but encode only a
 // small part of the dataset meanwhile.
 func TestHelpersStopForStalledDisk(t *testing.T) {
-	const keys, size = 30_000, 1000
-	s := startParallelSaver(t)
-	s.c.Want("config set rdbcompression no", "OK")
-	s.c.Want(fmt.Sprintf("debug populate %d key %d", keys, size), "OK")
-	want, resume := s.start("bgsave", 2)
-	encoded := func() int {
-		n, _ := strconv.Atoi(s.c.InfoField("current_save_keys_processed"))
-		return n * size
-	}
-	s.c.Await("the helpers to encode 1 MB", func() bool { return encoded() > 1<<20 })
-	for range 200 {
-		if n := encoded(); n > 5<<20 {
-			t.Fatalf("%d bytes are waiting for the disk", n)
+	servertest.Run(t, func(t *testing.T) {
+		const keys, size = 30_000, 1000
+		s := startParallelSaver(t)
+		s.c.Want("config set rdbcompression no", "OK")
+		s.c.Want(fmt.Sprintf("debug populate %d key %d", keys, size), "OK")
+		want, resume := s.start("bgsave", 2)
+		encoded := func() int {
+			n, _ := strconv.Atoi(s.c.InfoField("current_save_keys_processed"))
+			return n * size
 		}
-		time.Sleep(time.Millisecond)
-	}
-	s.c.Want("dbsize", strconv.Itoa(keys))
-	if copied := s.c.InfoField("current_cow_size"); copied != "0" {
-		t.Errorf("current_cow_size is %s without writers", copied)
-	}
-	resume()
-	expectKeys(t, s.finish("bgsave"), want)
+		s.c.Await("the helpers to encode 1 MB", func() bool { return encoded() > 1<<20 })
+		for range 200 {
+			if n := encoded(); n > 5<<20 {
+				t.Fatalf("%d bytes are waiting for the disk", n)
+			}
+			time.Sleep(time.Millisecond)
+		}
+		s.c.Want("dbsize", strconv.Itoa(keys))
+		if copied := s.c.InfoField("current_cow_size"); copied != "0" {
+			t.Errorf("current_cow_size is %s without writers", copied)
+		}
+		resume()
+		expectKeys(t, s.finish("bgsave"), want)
+	})
 }

@@ -66,44 +66,46 @@ func TestPreloadFile(t *testing.T) {
 	} {
 		for _, own := range []string{"other data", "damaged", "none"} {
 			t.Run(name+", "+own, func(t *testing.T) {
-				disk := faulty.New(1)
-				ts := servertest.StartWithAOF(t, disk)
-				c := ts.Dial()
-				c.Want("set a 1", "OK")
-				c.Want("backup start", "OK")
-				awaitBackup(c, "incrementing")
-				c.Want("backup seal", "OK")
-				want := c.Digest()
-				c.Want("mset b 2 c 3", "OK")
-				ts.Stop()
-				writeFile(t, disk, "/old", "appendonly.aof", setA)
-				writeFile(t, disk, "/old", "torn.aof", setA+"*3\r\n$3\r\nset")
-				wantKept := 1
-				switch own {
-				case "damaged":
-					writeFile(t, disk, "/appendonlydir", "appendonly.aof.manifest", "no manifest\n")
-				case "none":
-					if err := disk.Rename("/appendonlydir", "/elsewhere"); err != nil {
-						t.Fatal(err)
+				servertest.Run(t, func(t *testing.T) {
+					disk := faulty.New(1)
+					ts := servertest.StartWithAOF(t, disk)
+					c := ts.Dial()
+					c.Want("set a 1", "OK")
+					c.Want("backup start", "OK")
+					awaitBackup(c, "incrementing")
+					c.Want("backup seal", "OK")
+					want := c.Digest()
+					c.Want("mset b 2 c 3", "OK")
+					ts.Stop()
+					writeFile(t, disk, "/old", "appendonly.aof", setA)
+					writeFile(t, disk, "/old", "torn.aof", setA+"*3\r\n$3\r\nset")
+					wantKept := 1
+					switch own {
+					case "damaged":
+						writeFile(t, disk, "/appendonlydir", "appendonly.aof.manifest", "no manifest\n")
+					case "none":
+						if err := disk.Rename("/appendonlydir", "/elsewhere"); err != nil {
+							t.Fatal(err)
+						}
+						wantKept = 0
 					}
-					wantKept = 0
-				}
-				ts = servertest.StartWithAOF(t, disk, preloading(file, true))
-				c = ts.Dial()
-				if got := c.Digest(); got != want {
-					t.Errorf("%s after the start, the backup has %s", got, want)
-				}
-				if n := countPreserved(disk, "appendonlydir"); n != wantKept {
-					t.Errorf("%d directories kept, want %d", n, wantKept)
-				}
-				if torn, err := disk.Stat("/old/torn.aof"); err != nil || torn.Size() == int64(len(setA)) {
-					t.Errorf("the backup was changed: %v", err)
-				}
-				c.Want("incr a", "2")
-				want = c.Digest()
-				if got := afterRestart(t, disk, ts); got != want {
-					t.Errorf("%s after a start without preload-file, %s before", got, want)
-				}
+					ts = servertest.StartWithAOF(t, disk, preloading(file, true))
+					c = ts.Dial()
+					if got := c.Digest(); got != want {
+						t.Errorf("%s after the start, the backup has %s", got, want)
+					}
+					if n := countPreserved(disk, "appendonlydir"); n != wantKept {
+						t.Errorf("%d directories kept, want %d", n, wantKept)
+					}
+					if torn, err := disk.Stat("/old/torn.aof"); err != nil || torn.Size() == int64(len(setA)) {
+						t.Errorf("the backup was changed: %v", err)
+					}
+					c.Want("incr a", "2")
+					want = c.Digest()
+					if got := afterRestart(t, disk, ts); got != want {
+						t.Errorf("%s after a start without preload-file, %s before", got, want)
+					}
+				})
 			})
 		}
 	}
@@ -111,40 +113,44 @@ func TestPreloadFile(t *testing.T) {
 
 // TestPreloadOwnLog checks that a server whose preload-file is its own AOF manifest keeps using that AOF.
 func TestPreloadOwnLog(t *testing.T) {
-	disk := faulty.New(1)
-	ts := servertest.StartWithAOF(t, disk)
-	ts.Dial().Want("set a 1", "OK")
-	for _, want := range []string{"2", "3"} {
-		ts.StopAfterAOFWrite()
-		ts = servertest.StartWithAOF(t, disk, preloading("aof:/appendonlydir/appendonly.aof.manifest", true))
-		ts.Dial().Want("incr a", want)
-	}
-	if n := countPreserved(disk, "appendonlydir"); n != 0 {
-		t.Errorf("got %d preserved directories, want 0", n)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		disk := faulty.New(1)
+		ts := servertest.StartWithAOF(t, disk)
+		ts.Dial().Want("set a 1", "OK")
+		for _, want := range []string{"2", "3"} {
+			ts.StopAfterAOFWrite()
+			ts = servertest.StartWithAOF(t, disk, preloading("aof:/appendonlydir/appendonly.aof.manifest", true))
+			ts.Dial().Want("incr a", want)
+		}
+		if n := countPreserved(disk, "appendonlydir"); n != 0 {
+			t.Errorf("got %d preserved directories, want 0", n)
+		}
+	})
 }
 
 // TestPreloadFails checks that a server does not start, and modifies no files, if preload-file cannot be loaded.
 func TestPreloadFails(t *testing.T) {
-	disk := faulty.New(1)
-	ts := servertest.StartWithAOF(t, disk)
-	ts.Dial().Want("set a 1", "OK")
-	ts.StopAfterAOFWrite()
-	writeFile(t, disk, "/old", "empty.aof", "")
-	writeFile(t, disk, "/old", "lost.manifest", "file gone.rdb seq 1 type b\n")
-	writeFile(t, disk, "/old", "damaged.aof", "nonsense")
-	for _, file := range []string{
-		"rdb:/old/missing.rdb", "aof:/old/missing.aof", "aof:/old/missing.manifest",
-		"rdb:/old/empty.aof", "aof:/old/empty.aof", "aof:/old/lost.manifest", "aof:/old/damaged.aof",
-	} {
-		if notLoaded(t, disk, file).LoadData() == nil {
-			t.Errorf("loading %s succeeded, want an error", file)
+	servertest.Run(t, func(t *testing.T) {
+		disk := faulty.New(1)
+		ts := servertest.StartWithAOF(t, disk)
+		ts.Dial().Want("set a 1", "OK")
+		ts.StopAfterAOFWrite()
+		writeFile(t, disk, "/old", "empty.aof", "")
+		writeFile(t, disk, "/old", "lost.manifest", "file gone.rdb seq 1 type b\n")
+		writeFile(t, disk, "/old", "damaged.aof", "nonsense")
+		for _, file := range []string{
+			"rdb:/old/missing.rdb", "aof:/old/missing.aof", "aof:/old/missing.manifest",
+			"rdb:/old/empty.aof", "aof:/old/empty.aof", "aof:/old/lost.manifest", "aof:/old/damaged.aof",
+		} {
+			if notLoaded(t, disk, file).LoadData() == nil {
+				t.Errorf("loading %s succeeded, want an error", file)
+			}
 		}
-	}
-	if n := countPreserved(disk, "appendonlydir"); n != 0 {
-		t.Errorf("got %d preserved directories, want 0", n)
-	}
-	servertest.StartWithAOF(t, disk).Dial().Want("get a", "1")
+		if n := countPreserved(disk, "appendonlydir"); n != 0 {
+			t.Errorf("got %d preserved directories, want 0", n)
+		}
+		servertest.StartWithAOF(t, disk).Dial().Want("get a", "1")
+	})
 }
 
 // backedUp returns a disk with a sealed backup that has a=1, and an append-only file that has a=2.
@@ -168,6 +174,7 @@ const sealed = "aof:/backupdir/appendonly.aof.manifest"
 // TestPreloadInterrupted interrupts a startup with preload-file at each step, with a disk error, kill -9 or a machine
 // crash. The next startup, without the parameter, must have either the old data or the backup's data.
 func TestPreloadInterrupted(t *testing.T) {
+	servertest.NeedSimulated(t)
 	t.Parallel()
 	if testing.Short() {
 		t.Skip("skipping slow test in short mode")
@@ -180,21 +187,23 @@ func TestPreloadInterrupted(t *testing.T) {
 			found := map[string]int{}
 			for step, done := 1, false; !done && !t.Failed(); step++ {
 				t.Run(fmt.Sprint(step), func(t *testing.T) {
-					disk := backedUp(t, uint64(step))
-					if name == "error" {
-						failAt(disk, step)
-					} else {
-						disk.CrashAt(step)
-					}
-					before := disk.Ops()
-					ts := notLoaded(t, disk, sealed)
-					done = ts.LoadData() == nil && disk.Ops() < before+step
-					end(disk)
-					got := servertest.StartWithAOF(t, disk).Dial().Line("get a").Str
-					found[got]++
-					if got != "1" && got != "2" {
-						t.Errorf("a = %s, want 1 or 2", got)
-					}
+					servertest.Run(t, func(t *testing.T) {
+						disk := backedUp(t, uint64(step))
+						if name == "error" {
+							failAt(disk, step)
+						} else {
+							disk.CrashAt(step)
+						}
+						before := disk.Ops()
+						ts := notLoaded(t, disk, sealed)
+						done = ts.LoadData() == nil && disk.Ops() < before+step
+						end(disk)
+						got := servertest.StartWithAOF(t, disk).Dial().Line("get a").Str
+						found[got]++
+						if got != "1" && got != "2" {
+							t.Errorf("a = %s, want 1 or 2", got)
+						}
+					})
 				})
 			}
 			if found["1"] == 0 || found["2"] == 0 {
@@ -225,25 +234,27 @@ func failAt(disk *faulty.FS, n int) {
 func TestPreloadAgain(t *testing.T) {
 	for _, logged := range []bool{true, false} {
 		t.Run(fmt.Sprint(logged), func(t *testing.T) {
-			disk := backedUp(t, 1)
-			ts := servertest.StartWithAOF(t, disk, preloading(sealed, logged))
-			c := ts.Dial()
-			if !logged {
-				c.Want("config set appendonly yes", "OK")
-				c.AwaitField("aof_rewrite_in_progress", "0")
-			}
-			for _, want := range []string{"2", "3", "4"} {
-				c.Want("incr a", want)
-				ts.StopAfterAOFWrite()
-				disk.Kill()
-				ts = servertest.StartWithAOF(t, disk, preloading(sealed, true))
-				c = ts.Dial()
-			}
-			ts.Stop()
-			ts = servertest.StartWithAOF(t, disk)
-			ts.Dial().Want("get a", "4")
-			ts.Stop()
-			servertest.StartWithAOF(t, disk, preloading(sealed, true)).Dial().Want("get a", "1")
+			servertest.Run(t, func(t *testing.T) {
+				disk := backedUp(t, 1)
+				ts := servertest.StartWithAOF(t, disk, preloading(sealed, logged))
+				c := ts.Dial()
+				if !logged {
+					c.Want("config set appendonly yes", "OK")
+					c.AwaitField("aof_rewrite_in_progress", "0")
+				}
+				for _, want := range []string{"2", "3", "4"} {
+					c.Want("incr a", want)
+					ts.StopAfterAOFWrite()
+					disk.Kill()
+					ts = servertest.StartWithAOF(t, disk, preloading(sealed, true))
+					c = ts.Dial()
+				}
+				ts.Stop()
+				ts = servertest.StartWithAOF(t, disk)
+				ts.Dial().Want("get a", "4")
+				ts.Stop()
+				servertest.StartWithAOF(t, disk, preloading(sealed, true)).Dial().Want("get a", "1")
+			})
 		})
 	}
 }
@@ -251,19 +262,21 @@ func TestPreloadAgain(t *testing.T) {
 // TestPreloadKeepsRDB checks that only the first save after a start from a backup preserves the existing RDB file.
 // Until that save, the backup is the only copy of the data, so CONFIG REWRITE keeps preload-file.
 func TestPreloadKeepsRDB(t *testing.T) {
-	disk := backedUp(t, 1)
-	ts := servertest.StartWithAOF(t, disk)
-	ts.Dial().Want("save", "OK")
-	ts.Stop()
-	ts = servertest.StartWithAOF(t, disk, preloading(sealed, false))
-	c := ts.Dial()
-	for _, want := range []string{sealed, ""} {
-		if got := c.Do("CONFIG", "GET", "preload-file").Elems[1].Str; got != want {
-			t.Errorf("preload-file is %q, want %q", got, want)
+	servertest.Run(t, func(t *testing.T) {
+		disk := backedUp(t, 1)
+		ts := servertest.StartWithAOF(t, disk)
+		ts.Dial().Want("save", "OK")
+		ts.Stop()
+		ts = servertest.StartWithAOF(t, disk, preloading(sealed, false))
+		c := ts.Dial()
+		for _, want := range []string{sealed, ""} {
+			if got := c.Do("CONFIG", "GET", "preload-file").Elems[1].Str; got != want {
+				t.Errorf("preload-file is %q, want %q", got, want)
+			}
+			c.Want("save", "OK")
 		}
-		c.Want("save", "OK")
-	}
-	if n := countPreserved(disk, "dump.rdb"); n != 1 {
-		t.Errorf("%d RDB files kept, want 1", n)
-	}
+		if n := countPreserved(disk, "dump.rdb"); n != 1 {
+			t.Errorf("%d RDB files kept, want 1", n)
+		}
+	})
 }

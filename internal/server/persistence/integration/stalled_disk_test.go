@@ -57,52 +57,56 @@ func TestStalledDiskDoesNotBlockOtherClients(t *testing.T) {
 		{false, "", "backup start"},
 	} {
 		t.Run(strings.Join([]string{test.before, test.during}, " "), func(t *testing.T) {
-			disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
-			servertest.StartWithAOF(t, disk.FS).Stop()
-			ts := servertest.StartWithAOF(t, disk.FS, func(cfg *config.Config) { cfg.Appendonly = test.logged })
-			operator, c := ts.Dial(), ts.Dial()
-			c.Want(`config set save "3600 1000"`, "OK")
-			c.Want("config set busy-reply-threshold 1", "OK")
-			c.Want("set k v", "OK")
-			disk.stall(t)
-			if test.before != "" {
-				c.Line(test.before)
-				servertest.Await(t, "the disk's turn", disk.stalled)
-			}
-			lines := strings.Split(test.during, "|")
-			for _, line := range lines {
-				operator.Send(servertest.Words(line)...)
-			}
-			name, _, _ := strings.Cut(lines[len(lines)-1], " ")
-			flags := ""
-			if strings.Contains(test.during, "flushall") { // waits until the empty file has been written
-				flags = "b"
-			}
-			list := regexp.MustCompile(" flags=" + flags + ".* cmd=" + name)
-			c.Await(name+" is under way", func() bool { return list.MatchString(c.Do("CLIENT", "LIST").Str) })
-			c.Want("set other v", "OK")
-			disk.release()
-			for range lines {
-				operator.Receive()
-			}
+			servertest.Run(t, func(t *testing.T) {
+				disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
+				servertest.StartWithAOF(t, disk.FS).Stop()
+				ts := servertest.StartWithAOF(t, disk.FS, func(cfg *config.Config) { cfg.Appendonly = test.logged })
+				operator, c := ts.Dial(), ts.Dial()
+				c.Want(`config set save "3600 1000"`, "OK")
+				c.Want("config set busy-reply-threshold 1", "OK")
+				c.Want("set k v", "OK")
+				disk.stall(t)
+				if test.before != "" {
+					c.Line(test.before)
+					servertest.Await(t, "the disk's turn", disk.stalled)
+				}
+				lines := strings.Split(test.during, "|")
+				for _, line := range lines {
+					operator.Send(servertest.Words(line)...)
+				}
+				name, _, _ := strings.Cut(lines[len(lines)-1], " ")
+				flags := ""
+				if strings.Contains(test.during, "flushall") { // waits until the empty file has been written
+					flags = "b"
+				}
+				list := regexp.MustCompile(" flags=" + flags + ".* cmd=" + name)
+				c.Await(name+" is under way", func() bool { return list.MatchString(c.Do("CLIENT", "LIST").Str) })
+				c.Want("set other v", "OK")
+				disk.release()
+				for range lines {
+					operator.Receive()
+				}
+			})
 		})
 	}
 }
 
 // BGSAVE CANCEL does not cancel the save after FLUSHALL, because the flushed data would return at the next start.
 func TestFlushallIsNotCancelled(t *testing.T) {
-	disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
-	ts := servertest.StartWithAOF(t, disk.FS, func(cfg *config.Config) { cfg.Appendonly = false })
-	operator, c := ts.Dial(), ts.Dial()
-	c.Want(`config set save "3600 1000"`, "OK")
-	c.Want("set k v", "OK")
-	c.Want("save", "OK")
-	disk.stall(t)
-	operator.Send("FLUSHALL")
-	servertest.Await(t, "the disk's turn", disk.stalled)
-	c.Want("bgsave cancel", "-ERR Background saving is currently not in progress or scheduled")
-	disk.release()
-	operator.Receive()
-	again := servertest.StartWithAOF(t, disk.FS, func(cfg *config.Config) { cfg.Appendonly = false }).Dial()
-	again.Want("dbsize", "0")
+	servertest.Run(t, func(t *testing.T) {
+		disk := &stalledDisk{FS: faulty.New(1), stalled: make(chan struct{}, 1000)}
+		ts := servertest.StartWithAOF(t, disk.FS, func(cfg *config.Config) { cfg.Appendonly = false })
+		operator, c := ts.Dial(), ts.Dial()
+		c.Want(`config set save "3600 1000"`, "OK")
+		c.Want("set k v", "OK")
+		c.Want("save", "OK")
+		disk.stall(t)
+		operator.Send("FLUSHALL")
+		servertest.Await(t, "the disk's turn", disk.stalled)
+		c.Want("bgsave cancel", "-ERR Background saving is currently not in progress or scheduled")
+		disk.release()
+		operator.Receive()
+		again := servertest.StartWithAOF(t, disk.FS, func(cfg *config.Config) { cfg.Appendonly = false }).Dial()
+		again.Want("dbsize", "0")
+	})
 }

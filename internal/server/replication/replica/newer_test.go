@@ -41,53 +41,57 @@ func (l *masterLinkEnd) sendFirstWrites(lines []string) {
 }
 
 func TestMeaningDependsOnVersionOfMaster(t *testing.T) {
-	for _, test := range []struct{ version, count, errors string }{
-		{"8.8.0", "*[:4294967295 ]", "0"},
-		{"8.12.0", "*[:6 ]", "1"},
-	} {
-		disk := faulty.New(1)
-		ts, m := servertest.StartWithAOF(t, disk), newFakeMaster(t)
-		c := ts.Dial()
-		c.Want(m.replicaofCommand(), "OK")
-		l := m.accept()
-		l.syncAs(test.version)
-		c.AwaitField("aof_rewrite_scheduled", "0")
-		c.AwaitField("aof_rewrite_in_progress", "0")
-		l.Conn.Close()
-		l = m.accept()
-		l.write("+CONTINUE " + testMark + "\r\n") // another Redis has taken over
-		l.sendFirstWrites(writesOfTwoMeanings)
-		c.Want("CMS.QUERY sketch a", test.count)
-		c.AwaitField("unexpected_error_replies", test.errors)
-		want := c.Digest()
-		ts.StopAfterAOFWrite()
-		if got := servertest.StartWithAOF(t, disk).Dial().Digest(); got != want {
-			t.Errorf("%s: %s after the restart, %s before", test.version, got, want)
+	servertest.Run(t, func(t *testing.T) {
+		for _, test := range []struct{ version, count, errors string }{
+			{"8.8.0", "*[:4294967295 ]", "0"},
+			{"8.12.0", "*[:6 ]", "1"},
+		} {
+			disk := faulty.New(1)
+			ts, m := servertest.StartWithAOF(t, disk), newFakeMaster(t)
+			c := ts.Dial()
+			c.Want(m.replicaofCommand(), "OK")
+			l := m.accept()
+			l.syncAs(test.version)
+			c.AwaitField("aof_rewrite_scheduled", "0")
+			c.AwaitField("aof_rewrite_in_progress", "0")
+			l.Conn.Close()
+			l = m.accept()
+			l.write("+CONTINUE " + testMark + "\r\n") // another Redis has taken over
+			l.sendFirstWrites(writesOfTwoMeanings)
+			c.Want("CMS.QUERY sketch a", test.count)
+			c.AwaitField("unexpected_error_replies", test.errors)
+			want := c.Digest()
+			ts.StopAfterAOFWrite()
+			if got := servertest.StartWithAOF(t, disk).Dial().Digest(); got != want {
+				t.Errorf("%s: %s after the restart, %s before", test.version, got, want)
+			}
 		}
-	}
+	})
 }
 
 func TestMeaningPassesToReplicasUntilPromotion(t *testing.T) {
-	m := newFakeMaster(t)
-	first, second := servertest.Start(t, 1).Dial(), servertest.Start(t, 1).Dial()
-	first.Want("config set repl-diskless-sync-delay 0", "OK")
-	first.Want(m.replicaofCommand(), "OK")
-	l := m.accept()
-	l.syncAs("8.12.0")
-	port := strconv.Itoa(servertest.FreePort(t))
-	first.Want("config set port "+port, "OK")
-	second.Want("replicaof 127.0.0.1 "+port, "OK")
-	second.AwaitField("master_link_status", "up")
-	l.sendFirstWrites(writesOfTwoMeanings)
-	second.AwaitField("unexpected_error_replies", "1")
-	second.Want("CMS.QUERY sketch a", "*[:6 ]")
+	servertest.Run(t, func(t *testing.T) {
+		m := newFakeMaster(t)
+		first, second := servertest.Start(t, 1).Dial(), servertest.Start(t, 1).Dial()
+		first.Want("config set repl-diskless-sync-delay 0", "OK")
+		first.Want(m.replicaofCommand(), "OK")
+		l := m.accept()
+		l.syncAs("8.12.0")
+		port := strconv.Itoa(servertest.FreePort(t))
+		first.Want("config set port "+port, "OK")
+		second.Want("replicaof 127.0.0.1 "+port, "OK")
+		second.AwaitField("master_link_status", "up")
+		l.sendFirstWrites(writesOfTwoMeanings)
+		second.AwaitField("unexpected_error_replies", "1")
+		second.Want("CMS.QUERY sketch a", "*[:6 ]")
 
-	first.Want("replicaof no one", "OK")
-	first.AwaitField("sync_partial_ok", "1")
-	for _, line := range writesOfTwoMeanings {
-		first.Line(line)
-	}
-	first.Want("wait 1 0", "1")
-	second.Want("CMS.QUERY sketch a", "*[:4294967295 ]")
-	second.AwaitField("unexpected_error_replies", "1")
+		first.Want("replicaof no one", "OK")
+		first.AwaitField("sync_partial_ok", "1")
+		for _, line := range writesOfTwoMeanings {
+			first.Line(line)
+		}
+		first.Want("wait 1 0", "1")
+		second.Want("CMS.QUERY sketch a", "*[:4294967295 ]")
+		second.AwaitField("unexpected_error_replies", "1")
+	})
 }

@@ -14,15 +14,17 @@ import (
 
 // The old connection stays silent, as when TCP has backed off during a reboot of the master's machine.
 func TestRestartedMasterIsNoticed(t *testing.T) {
-	file := snapshotFile(t)
-	m, c := newFakeMaster(t), servertest.Start(t, 1).Dial()
-	c.Want("config set repl-ping-replica-period 1 repl-timeout 100000", "OK")
-	c.Want(m.replicaofCommand(), "OK")
-	m.accept().write("+FULLRESYNC " + testID + " 0\r\n$EOF:" + testMark + "\r\n" + file + testMark)
-	c.AwaitField("master_link_status", "up")
-	if l := m.accept(); !strings.HasPrefix(l.psync, testID) { // it answers the probe with no lineage
-		t.Errorf("the replica asks for %s", l.psync)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		file := snapshotFile(t)
+		m, c := newFakeMaster(t), servertest.Start(t, 1).Dial()
+		c.Want("config set repl-ping-replica-period 1 repl-timeout 100000", "OK")
+		c.Want(m.replicaofCommand(), "OK")
+		m.accept().write("+FULLRESYNC " + testID + " 0\r\n$EOF:" + testMark + "\r\n" + file + testMark)
+		c.AwaitField("master_link_status", "up")
+		if l := m.accept(); !strings.HasPrefix(l.psync, testID) { // it answers the probe with no lineage
+			t.Errorf("the replica asks for %s", l.psync)
+		}
+	})
 }
 
 // lossyNetwork never completes the first connection attempt.
@@ -39,9 +41,11 @@ func (n *lossyNetwork) Dial(ctx context.Context, options net.Dialer, address str
 }
 
 func TestHangingConnectionAttemptIsOvertaken(t *testing.T) {
-	ts := servertest.Start(t, 1, func(s *server.Server) { s.Ports.Net = &lossyNetwork{Network: network.OS} })
-	m, c := newFakeMaster(t), ts.Dial()
-	c.Want("config set repl-timeout 100000", "OK")
-	c.Want(m.replicaofCommand(), "OK")
-	m.accept()
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 1, func(s *server.Server) { s.Ports.Net = &lossyNetwork{Network: s.Ports.Net} })
+		m, c := newFakeMaster(t), ts.Dial()
+		c.Want("config set repl-timeout 100000", "OK")
+		c.Want(m.replicaofCommand(), "OK")
+		m.accept()
+	})
 }

@@ -50,11 +50,7 @@ var receivers = map[string]func(t *testing.T, stream []byte) *servertest.Client{
 
 // countConnections listens on a port, and closes each connection after counting it.
 func countConnections(t *testing.T) (port int, count *atomic.Int64) {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { listener.Close() })
+	listener := servertest.Listen(t)
 	count = new(atomic.Int64)
 	go func() {
 		for {
@@ -71,8 +67,7 @@ func countConnections(t *testing.T) (port int, count *atomic.Int64) {
 
 // A command that could do more than change data is not executed, however it is wrapped, and the refusal is counted.
 func TestStreamOnlyChangesData(t *testing.T) {
-	port, connections := countConnections(t)
-	migrate := "MIGRATE 127.0.0.1 " + strconv.Itoa(port) + " secret 0 5000 COPY"
+	const migrate = "MIGRATE 127.0.0.1 <port> secret 0 5000 COPY"
 	inScript := func(function, line string) string {
 		return `EVAL "redis.` + function + `(unpack(ARGV))" 0 ` + line
 	}
@@ -101,19 +96,28 @@ func TestStreamOnlyChangesData(t *testing.T) {
 			{"QUIT"},
 		} {
 			t.Run(name+"/"+strconv.Itoa(i), func(t *testing.T) {
-				t.Logf("stream: %q", lines)
-				c := receive(t, slices.Concat(streamOf("SET secret 1"), streamOf(lines...), streamOf("SET after 1")))
-				c.Want("EXISTS secret after", "2")
-				if c.InfoField("unexpected_error_replies") == "0" {
-					t.Error("no failure is counted")
-				}
-				if connections.Swap(0) != 0 {
-					t.Error("the server has connected to the address in the stream")
-				}
-				c.Want("ACL USERS", "*[$default ]")
-				if reply := servertest.Flat(c.Line("FT.CONFIG GET MAXSEARCHRESULTS")); strings.Contains(reply, "$0 ") {
-					t.Errorf("the setting has changed: %s", reply)
-				}
+				servertest.Run(t, func(t *testing.T) {
+					port, connections := countConnections(t)
+					lines := slices.Clone(lines)
+					for j, line := range lines {
+						lines[j] = strings.ReplaceAll(line, "<port>", strconv.Itoa(port))
+					}
+					t.Logf("stream: %q", lines)
+					c := receive(t,
+						slices.Concat(streamOf("SET secret 1"), streamOf(lines...), streamOf("SET after 1")))
+					c.Want("EXISTS secret after", "2")
+					if c.InfoField("unexpected_error_replies") == "0" {
+						t.Error("no failure is counted")
+					}
+					if connections.Load() != 0 {
+						t.Error("the server has connected to the address in the stream")
+					}
+					c.Want("ACL USERS", "*[$default ]")
+					reply := servertest.Flat(c.Line("FT.CONFIG GET MAXSEARCHRESULTS"))
+					if strings.Contains(reply, "$0 ") {
+						t.Errorf("the setting has changed: %s", reply)
+					}
+				})
 			})
 		}
 	}
@@ -130,11 +134,13 @@ func TestStreamOfOldMaster(t *testing.T) {
 		"_FT.CREATE i SCHEMA f TEXT", "FT._DROPINDEXIFX i", "TDIGEST.CREATE d", "TDIGEST.CDF d 0")
 	for name, receive := range receivers {
 		t.Run(name, func(t *testing.T) {
-			c := receive(t, stream)
-			c.Want("GET n", "4")
-			if n := c.InfoField("unexpected_error_replies"); n != "0" {
-				t.Errorf("%s commands have failed", n)
-			}
+			servertest.Run(t, func(t *testing.T) {
+				c := receive(t, stream)
+				c.Want("GET n", "4")
+				if n := c.InfoField("unexpected_error_replies"); n != "0" {
+					t.Errorf("%s commands have failed", n)
+				}
+			})
 		})
 	}
 }
@@ -144,11 +150,13 @@ func TestPropagatingRefusedCommandPanics(t *testing.T) {
 	if !invariants.Enabled {
 		t.Skip("needs the build tag invariants")
 	}
-	ts := servertest.Start(t, 1)
-	defer func() {
-		if reason := fmt.Sprint(recover()); !strings.Contains(reason, "does not allow it") {
-			t.Errorf("got the panic %q", reason)
-		}
-	}()
-	ts.Changes.Replicate(-1, resp.Args("CONFIG", "SET", "dir", "/")...)
+	servertest.Run(t, func(t *testing.T) {
+		ts := servertest.Start(t, 1)
+		defer func() {
+			if reason := fmt.Sprint(recover()); !strings.Contains(reason, "does not allow it") {
+				t.Errorf("got the panic %q", reason)
+			}
+		}()
+		ts.Changes.Replicate(-1, resp.Args("CONFIG", "SET", "dir", "/")...)
+	})
 }

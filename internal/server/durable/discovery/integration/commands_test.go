@@ -46,81 +46,93 @@ func wantFields(t *testing.T, description resp.Value, fields string) {
 }
 
 func TestWithLeader(t *testing.T) {
-	c := dial(t, group())
-	c.Want("sentinel get-master-addr-by-name g", "*[$b $2 ]")
-	c.Want("sentinel get-primary-addr-by-name g", "*[$b $2 ]")
-	c.Want("sentinel replicas g", "*[]")
-	c.Want("sentinel slaves g", "*[]")
-	c.Want("sentinel myid", "id-a")
-	c.Want("sentinel ckquorum g", "OK 2 usable Sentinels. Quorum and failover authorization can be reached")
-	for proto, kind := range map[string]resp.Type{"2": resp.TypeArray, "3": resp.TypeMap} {
-		c.Do("HELLO", proto)
-		for _, leader := range []resp.Value{
-			c.Line("sentinel master g"), c.Line("sentinel primary g"),
-			c.Line("sentinel masters").Elems[0], c.Line("sentinel primaries").Elems[0],
-		} {
-			wantFields(t, leader, "name g ip b port 2 runid id-b flags master config-epoch 7 quorum 2 num-other-sentinels 3")
-			if leader.Type != kind {
-				t.Errorf("RESP%s: a description has the type %c", proto, leader.Type)
+	servertest.Run(t, func(t *testing.T) {
+		c := dial(t, group())
+		c.Want("sentinel get-master-addr-by-name g", "*[$b $2 ]")
+		c.Want("sentinel get-primary-addr-by-name g", "*[$b $2 ]")
+		c.Want("sentinel replicas g", "*[]")
+		c.Want("sentinel slaves g", "*[]")
+		c.Want("sentinel myid", "id-a")
+		c.Want("sentinel ckquorum g", "OK 2 usable Sentinels. Quorum and failover authorization can be reached")
+		for proto, kind := range map[string]resp.Type{"2": resp.TypeArray, "3": resp.TypeMap} {
+			c.Do("HELLO", proto)
+			for _, leader := range []resp.Value{
+				c.Line("sentinel master g"), c.Line("sentinel primary g"),
+				c.Line("sentinel masters").Elems[0], c.Line("sentinel primaries").Elems[0],
+			} {
+				wantFields(t, leader, "name g ip b port 2 runid id-b flags master config-epoch 7 quorum 2 num-other-sentinels 3")
+				if leader.Type != kind {
+					t.Errorf("RESP%s: a description has the type %c", proto, leader.Type)
+				}
 			}
+			peers := c.Line("sentinel sentinels g").Elems
+			if len(peers) != 3 {
+				t.Fatalf("got %d other nodes, want 3", len(peers))
+			}
+			wantFields(t, peers[0], "name id-b ip b port 2 flags sentinel")
+			wantFields(t, peers[1], "ip c flags s_down,sentinel,disconnected")
 		}
-		peers := c.Line("sentinel sentinels g").Elems
-		if len(peers) != 3 {
-			t.Fatalf("got %d other nodes, want 3", len(peers))
-		}
-		wantFields(t, peers[0], "name id-b ip b port 2 flags sentinel")
-		wantFields(t, peers[1], "ip c flags s_down,sentinel,disconnected")
-	}
+	})
 }
 
 func TestWithoutLeader(t *testing.T) {
-	topology := group()
-	topology.Leader, topology.Nodes[1].Reachable = -1, false
-	c := dial(t, topology)
-	for line, want := range map[string]string{
-		"get-master-addr-by-name g": "-MASTERDOWN ",
-		"master g":                  "-MASTERDOWN ",
-		"masters":                   "*[]",
-		"sentinels g":               "*[*[$name $id-b ",
-		"ckquorum g":                "-NOQUORUM 1 usable",
-	} {
-		if got := servertest.Flat(c.Line("sentinel " + line)); !strings.HasPrefix(got, want) {
-			t.Errorf("%s: got %s, want %s...", line, got, want)
+	servertest.Run(t, func(t *testing.T) {
+		topology := group()
+		topology.Leader, topology.Nodes[1].Reachable = -1, false
+		c := dial(t, topology)
+		for line, want := range map[string]string{
+			"get-master-addr-by-name g": "-MASTERDOWN ",
+			"master g":                  "-MASTERDOWN ",
+			"masters":                   "*[]",
+			"sentinels g":               "*[*[$name $id-b ",
+			"ckquorum g":                "-NOQUORUM 1 usable",
+		} {
+			if got := servertest.Flat(c.Line("sentinel " + line)); !strings.HasPrefix(got, want) {
+				t.Errorf("%s: got %s, want %s...", line, got, want)
+			}
 		}
-	}
+	})
 }
 
 func TestBeforeJoining(t *testing.T) {
-	c := dial(t, discovery.Topology{Name: "g", Self: -1, Leader: -1})
-	c.Want("sentinel sentinels g", "*[]")
-	c.Want("sentinel myid", "-ERR This node has not joined its Raft group yet")
+	servertest.Run(t, func(t *testing.T) {
+		c := dial(t, discovery.Topology{Name: "g", Self: -1, Leader: -1})
+		c.Want("sentinel sentinels g", "*[]")
+		c.Want("sentinel myid", "-ERR This node has not joined its Raft group yet")
+	})
 }
 
 func TestOtherName(t *testing.T) {
-	c := dial(t, group())
-	c.Want("sentinel get-master-addr-by-name G", "null")
-	for _, name := range []string{"master", "replicas", "sentinels", "ckquorum"} {
-		c.Want("sentinel "+name+" G", "-ERR No such master with that name")
-	}
+	servertest.Run(t, func(t *testing.T) {
+		c := dial(t, group())
+		c.Want("sentinel get-master-addr-by-name G", "null")
+		for _, name := range []string{"master", "replicas", "sentinels", "ckquorum"} {
+			c.Want("sentinel "+name+" G", "-ERR No such master with that name")
+		}
+	})
 }
 
 func TestEverySubcommandIsBound(t *testing.T) {
-	c := dial(t, group())
-	for _, row := range cmdtable.GroupTable().Lookup([]byte("sentinel")).Sub {
-		if row.Flags&cmdtable.Discovery == 0 { // FAILOVER belongs to package raftnode
-			continue
+	servertest.Run(t, func(t *testing.T) {
+		c := dial(t, group())
+		for _, row := range cmdtable.GroupTable().Lookup([]byte("sentinel")).Sub {
+			if row.Flags&cmdtable.Discovery == 0 { // FAILOVER belongs to package raftnode
+				continue
+			}
+			if v := c.Do([]string{"sentinel", row.Name, "g"}[:row.Arity]...); v.Type == resp.TypeError {
+				t.Errorf("%s: %s", row.Name, v.Str)
+			}
 		}
-		if v := c.Do([]string{"sentinel", row.Name, "g"}[:row.Arity]...); v.Type == resp.TypeError {
-			t.Errorf("%s: %s", row.Name, v.Str)
-		}
-	}
+	})
 }
 
 func TestEventsCannotBeForged(t *testing.T) {
-	c := dial(t, group())
-	for _, channel := range []string{"+switch-master", "+slave", "+sdown", "-sdown"} {
-		if reply := c.Do("PUBLISH", channel, "g b 2 attacker 1"); !strings.Contains(reply.Str, "is reserved") {
-			t.Errorf("PUBLISH %s: %v", channel, reply)
+	servertest.Run(t, func(t *testing.T) {
+		c := dial(t, group())
+		for _, channel := range []string{"+switch-master", "+slave", "+sdown", "-sdown"} {
+			if reply := c.Do("PUBLISH", channel, "g b 2 attacker 1"); !strings.Contains(reply.Str, "is reserved") {
+				t.Errorf("PUBLISH %s: %v", channel, reply)
+			}
 		}
-	}
+	})
 }

@@ -48,50 +48,56 @@ var distinctStates = []string{
 }
 
 func TestDigestCoversVisibleState(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	seen := map[string]string{}
-	for _, script := range distinctStates {
-		sum := digestAfter(t, c, script)
-		if other, ok := seen[sum]; ok {
-			t.Errorf("%q and %q have the same digest", other, script)
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		seen := map[string]string{}
+		for _, script := range distinctStates {
+			sum := digestAfter(t, c, script)
+			if other, ok := seen[sum]; ok {
+				t.Errorf("%q and %q have the same digest", other, script)
+			}
+			seen[sum] = script
+			c.Want("debug reload", "OK")
+			if got := servertest.Flat(c.Line("debug digest-state")); got != sum {
+				t.Errorf("a snapshot changes the digest of %q", script)
+			}
 		}
-		seen[sum] = script
-		c.Want("debug reload", "OK")
-		if got := servertest.Flat(c.Line("debug digest-state")); got != sum {
-			t.Errorf("a snapshot changes the digest of %q", script)
-		}
-	}
+	})
 }
 
 func TestDigestIgnoresLocalState(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	long := strings.Repeat("x", 10000)
-	for _, scripts := range [][2]string{
-		{"set k 12", "set k 1;append k 2"},
-		{"sadd k 1 2", "sadd k 2 1 " + long + ";srem k " + long},
-		{"hset k a 1 b 2", "hset k b 2 a " + long + ";hset k a 1"},
-		{"zadd k 1.5 a", "zadd k 1.5 a 2 " + long + ";zpopmax k"},
-		{"rpush k 1 b", "rpush k 1 " + long + " b;lrem k 1 " + long},
-		{withPending + "ping", withPending + "xclaim k g c 0 1 time 1 justid"},
-		{"vadd k values 2 1 0 a;vadd k values 2 0 1 b", "vadd k values 2 0 1 b;vadd k values 2 1 0 a"},
-	} {
-		if digestAfter(t, c, scripts[0]) != digestAfter(t, c, scripts[1]) {
-			t.Errorf("%.60q have different digests", scripts)
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		long := strings.Repeat("x", 10000)
+		for _, scripts := range [][2]string{
+			{"set k 12", "set k 1;append k 2"},
+			{"sadd k 1 2", "sadd k 2 1 " + long + ";srem k " + long},
+			{"hset k a 1 b 2", "hset k b 2 a " + long + ";hset k a 1"},
+			{"zadd k 1.5 a", "zadd k 1.5 a 2 " + long + ";zpopmax k"},
+			{"rpush k 1 b", "rpush k 1 " + long + " b;lrem k 1 " + long},
+			{withPending + "ping", withPending + "xclaim k g c 0 1 time 1 justid"},
+			{"vadd k values 2 1 0 a;vadd k values 2 0 1 b", "vadd k values 2 0 1 b;vadd k values 2 1 0 a"},
+		} {
+			if digestAfter(t, c, scripts[0]) != digestAfter(t, c, scripts[1]) {
+				t.Errorf("%.60q have different digests", scripts)
+			}
 		}
-	}
+	})
 }
 
 // Builds with the same digest.Version must compute the same digests, or a mixed group would rebuild its followers.
 func TestDigestIsStable(t *testing.T) {
-	c := servertest.Start(t, 1).Dial()
-	var all strings.Builder
-	for _, script := range distinctStates {
-		all.WriteString(digestAfter(t, c, script))
-	}
-	c.Want("flushall", "OK")
-	c.Do("set", "all", all.String())
-	const version, want = 1, "*[+8340e2bb6809dc88 ]"
-	if got := servertest.Flat(c.Line("debug digest-state all")); got != want || digest.Version != version {
-		t.Errorf("version %d gives %s; if the digests have changed, raise digest.Version", digest.Version, got)
-	}
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		var all strings.Builder
+		for _, script := range distinctStates {
+			all.WriteString(digestAfter(t, c, script))
+		}
+		c.Want("flushall", "OK")
+		c.Do("set", "all", all.String())
+		const version, want = 1, "*[+8340e2bb6809dc88 ]"
+		if got := servertest.Flat(c.Line("debug digest-state all")); got != want || digest.Version != version {
+			t.Errorf("version %d gives %s; if the digests have changed, raise digest.Version", digest.Version, got)
+		}
+	})
 }

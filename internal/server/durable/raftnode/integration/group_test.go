@@ -5,7 +5,6 @@ package integration_test
 
 import (
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -21,10 +20,8 @@ import (
 // follow the leader as a client does, and use only commands that may run twice.
 type group []*servertest.Server
 
-// startGroup starts a group and waits until it is ready. The test continues in parallel with the others, since it
-// mostly waits for elections.
+// startGroup starts a group and waits until it is ready.
 func startGroup(t *testing.T, prepare func(i int, srv *server.Server)) group {
-	t.Parallel()
 	g := group(servertest.StartGroup(t, prepare))
 	g.awaitReady()
 	return g
@@ -37,7 +34,7 @@ const connectionLost = "connection lost: "
 // try runs command lines on a new connection, and returns the last reply in the form of servertest.Flat. If the
 // connection fails, as it does when a leader steps down during a write, try returns connectionLost and the error.
 func try(node *servertest.Server, lines ...string) string {
-	conn, err := net.Dial("unix", node.Socket)
+	conn, err := node.Connect()
 	if err != nil {
 		return connectionLost + err.Error()
 	}
@@ -137,15 +134,17 @@ func (g group) awaitReady() {
 
 // A reply with the offset 0 waits for nothing, so a deposed leader would say that a key does not exist.
 func TestReadOfAnUnwrittenKeyWaitsForTheLease(t *testing.T) {
-	g := startGroup(t, func(int, *server.Server) {})
-	wantPrefix(t, g.onLeader(t, "dbsize"), ":0") // the leader serves clients
-	space := g.leader().Space
-	w := space.NewWorker()
-	w.Enter()
-	defer w.Leave()
-	w.Lock(space.DB(0), []keyspace.Key{space.Key([]byte("missing"))})
-	w.Unlock()
-	if w.TakeDependency() == 0 {
-		t.Error("the reply would not wait")
-	}
+	servertest.Run(t, func(t *testing.T) {
+		g := startGroup(t, func(int, *server.Server) {})
+		wantPrefix(t, g.onLeader(t, "dbsize"), ":0") // the leader serves clients
+		space := g.leader().Space
+		w := space.NewWorker()
+		w.Enter()
+		defer w.Leave()
+		w.Lock(space.DB(0), []keyspace.Key{space.Key([]byte("missing"))})
+		w.Unlock()
+		if w.TakeDependency() == 0 {
+			t.Error("the reply would not wait")
+		}
+	})
 }

@@ -6,10 +6,12 @@ import (
 
 	"vermilion/internal/server"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // Slow writes lead to a snapshot long before their size would, on the leader and on the followers.
 func TestSnapshotsFollowWork(t *testing.T) {
+	testclock.Real(t) // computing must take time
 	g := startGroup(t, func(_ int, srv *server.Server) { srv.Cfg.RaftSnapshotLogSize = 2 << 20 })
 	snapshotIndex := func(node *servertest.Server) string {
 		_, rest, _ := strings.Cut(try(node, "info raft"), "raft_snapshot_index:")
@@ -32,6 +34,7 @@ func TestSnapshotsFollowWork(t *testing.T) {
 
 // SORT and GEORADIUS are write commands, but a restart does not replay the calls that have stored nothing.
 func TestCommandsThatChangeNothingAreNoWork(t *testing.T) {
+	testclock.Real(t) // computing must take time
 	g := startGroup(t, func(int, *server.Server) {})
 	wantPrefix(t, g.onLeader(t, "del l", "rpush l 3 1 2", "llen l"), ":3")
 	leader := g.leader()

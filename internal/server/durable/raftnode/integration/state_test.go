@@ -68,35 +68,37 @@ func (b notebook) await(t *testing.T, g group, want string) {
 }
 
 func TestRegisteredStateSurvivesAndIsVerified(t *testing.T) {
-	b := notebook{}
-	g := startGroup(t, func(_ int, srv *server.Server) { b.register(srv) })
-	b.add(t, g, "one")
-	lost := g.leader()
-	lost.Stop()
-	g = g.without(lost)
-	b.add(t, g, "two")
-	b.await(t, g, "onetwo")
+	servertest.Run(t, func(t *testing.T) {
+		b := notebook{}
+		g := startGroup(t, func(_ int, srv *server.Server) { b.register(srv) })
+		b.add(t, g, "one")
+		lost := g.leader()
+		lost.Stop()
+		g = g.without(lost)
+		b.add(t, g, "two")
+		b.await(t, g, "onetwo")
 
-	for _, node := range g { // a new node then gets these notes from a snapshot
-		c := node.Dial()
-		c.Await("the snapshot covers the log", func() bool {
-			c.Line("raft snapshot")
-			return c.InfoField("raft_snapshot_index") == c.InfoField("raft_commit_index")
-		})
-	}
-	g = append(g, servertest.StartConfigured(t, 1, func(cfg *config.Config) {
-		cfg.Port = lost.Cfg.Port
-		cfg.RaftGroup, cfg.RaftNodes = lost.Cfg.RaftGroup, lost.Cfg.RaftNodes
-	}, b.register))
-	g.awaitReady()
-	b.await(t, g, "onetwo")
+		for _, node := range g { // a new node then gets these notes from a snapshot
+			c := node.Dial()
+			c.Await("the snapshot covers the log", func() bool {
+				c.Line("raft snapshot")
+				return c.InfoField("raft_snapshot_index") == c.InfoField("raft_commit_index")
+			})
+		}
+		g = append(g, servertest.StartConfigured(t, 1, func(cfg *config.Config) {
+			cfg.Port = lost.Cfg.Port
+			cfg.RaftGroup, cfg.RaftNodes = lost.Cfg.RaftGroup, lost.Cfg.RaftNodes
+		}, b.register))
+		g.awaitReady()
+		b.await(t, g, "onetwo")
 
-	g.wantSame(t) // the new node has no vote until then
-	damaged := g.follower()
-	damaged.Space.NewWorker().Exclusively(func() { b[damaged.Server].text = "damaged" })
-	if reply := g.verify(t); !strings.Contains(reply, "the notes") {
-		t.Errorf("RAFT VERIFY: %s", reply)
-	}
-	g.awaitRepair(t)
-	b.await(t, g, "onetwo")
+		g.wantSame(t) // the new node has no vote until then
+		damaged := g.follower()
+		damaged.Space.NewWorker().Exclusively(func() { b[damaged.Server].text = "damaged" })
+		if reply := g.verify(t); !strings.Contains(reply, "the notes") {
+			t.Errorf("RAFT VERIFY: %s", reply)
+		}
+		g.awaitRepair(t)
+		b.await(t, g, "onetwo")
+	})
 }

@@ -9,6 +9,7 @@ import (
 
 	"vermilion/internal/server"
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // verify returns the first reply to RAFT VERIFY that is complete or has found a difference.
@@ -75,6 +76,7 @@ redis.call('xreadgroup', 'group', 'g', 'c', 'streams', 'stream', '>')`
 // Writes, snapshots and flushes during a pass cause no false alarm, although the nodes use different encodings. A pass
 // rests within a large value only if reading it takes time.
 func TestVerifyDuringChanges(t *testing.T) {
+	testclock.Real(t) // its clients must run in parallel
 	g := startGroup(t, func(i int, srv *server.Server) { srv.Cfg.HashMaxListpackEntries = i * 1000 })
 	fill := func() { wantPrefix(t, g.onLeader(t, `eval "`+fillLarge+`" 0`), "null") }
 	fill()
