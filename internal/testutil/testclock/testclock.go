@@ -37,6 +37,3 @@ func Real(tb testing.TB) {
 		tb.Skip(NeedsReal)
 	}
 }
-
-// NeedsSimulated is the message with which a harness skips a simulated test, in a process that runs only the others.
-const NeedsSimulated = "needs the simulated clock"
