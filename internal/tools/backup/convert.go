@@ -57,7 +57,7 @@ func (in *invocation) openWithSpool(location, spoolParent string) ([]store.Store
 	if err != nil {
 		return nil, err
 	}
-	spool, err := spoolFor(spoolParent, location)
+	spool, err := SpoolFor(spoolParent, location)
 	if err == nil {
 		_, err = os.Stat(spool)
 	}

@@ -41,7 +41,7 @@ func (in *invocation) diffCommand() *cobra.Command {
 	listFlag(f, &o.Timelines, "timeline", "of several timelines, choose the one with this `ID`; may be repeated")
 	onlySummary := f.Bool("summary", false, "print only the counts")
 	depth := f.Uint8("depth", 1, "let a prefix have up to `N` colons")
-	serverFlags(f, &o)
+	in.serverFlags(f, &o)
 	in.readerFlags(f)
 	return in.onRepository(c, func(ctx context.Context, repo *repository.Repository) error {
 		until := cmp.Or(o.Time, time.Now())

@@ -29,6 +29,7 @@ A REPOSITORY is a directory or s3://bucket/prefix. "redis-backup COMMAND --help"
 
 // invocation holds the output and the options that several subcommands have.
 type invocation struct {
+	machine        *cmdline.Machine
 	json           bool
 	identities     []string
 	allowPlain     bool
@@ -45,8 +46,13 @@ func Main(args []string, stdout, stderr io.Writer) int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the program at once
+	return Execute(ctx, args, cmdline.OS(stdout, stderr))
+}
 
-	in := &invocation{stdout: stdout, stderr: stderr, log: cmdline.NewLogger(stderr)}
+// Execute is like Main on any machine. Canceling ctx has the effect of SIGTERM.
+func Execute(ctx context.Context, args []string, machine *cmdline.Machine) int {
+	stdout, stderr := machine.Stdout, machine.Stderr
+	in := &invocation{machine: machine, stdout: stdout, stderr: stderr, log: cmdline.NewLogger(stderr)}
 	root := &cobra.Command{Use: "redis-backup COMMAND [options] ARGUMENTS", Long: description}
 	root.SetContext(ctx)
 	root.PersistentFlags().BoolVar(&in.json, "json", false, "print the result, or the log of run, as JSON")
@@ -82,7 +88,7 @@ func connectionFlags(f *pflag.FlagSet, passwordVariable string) *connection {
 }
 
 // parseServer parses the address of a server, and applies the connection options.
-func parseServer(address string, connection *connection) (*remote.Server, error) {
+func (in *invocation) parseServer(address string, connection *connection) (*remote.Server, error) {
 	server, err := remote.Parse(address)
 	if err != nil {
 		return nil, cmdline.Usage(err)
@@ -90,6 +96,7 @@ func parseServer(address string, connection *connection) (*remote.Server, error)
 	if server.DB != 0 {
 		return nil, cmdline.Usage(fmt.Errorf("the address of %s must not select a database", server))
 	}
+	server.DialTimeout = in.machine.DialTimeout
 	server.SentinelUser = connection.sentinelUser
 	server.SentinelPassword = cmp.Or(connection.sentinelPassword, os.Getenv(sentinelPasswordVariable))
 	return server, connection.Apply(server)

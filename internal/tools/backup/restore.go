@@ -59,7 +59,7 @@ func (in *invocation) restoreCommand() *cobra.Command {
 	connection := connectionFlags(f, "REDIS_BACKUP_TARGET_PASSWORD")
 	tunnelPort := f.Uint16("tunnel-port", 0, "reach the pods of the Helm chart through their tunnels on `PORT`; "+
 		"the password must be that of the user node")
-	serverFlags(f, o)
+	in.serverFlags(f, o)
 	in.readerFlags(f)
 	return in.onRepository(c, func(ctx context.Context, repo *repository.Repository) (err error) {
 		if err := applyMistake(); err != nil {
@@ -75,7 +75,7 @@ func (in *invocation) restoreCommand() *cobra.Command {
 		case f.Changed("replace") && f.Changed("on-conflict"):
 			return cmdline.Usage(errors.New("--replace cannot be combined with --on-conflict"))
 		case target != "":
-			if o.Target, err = parseServer(target, connection); err != nil {
+			if o.Target, err = in.parseServer(target, connection); err != nil {
 				return err
 			}
 			if err := useTunnels(o.Target, int(*tunnelPort)); err != nil {
@@ -328,8 +328,9 @@ func (in *invocation) printResult(r *restore.Result, policy migrate.ConflictPoli
 	}
 }
 
-// serverFlags defines the options for the temporary server.
-func serverFlags(f *pflag.FlagSet, o *restore.Options) {
+// serverFlags defines the options for the temporary server, which runs on the same machine.
+func (in *invocation) serverFlags(f *pflag.FlagSet, o *restore.Options) {
+	o.Machine = in.machine
 	f.StringVar(&o.Server, "server", "", "Vermilion's redis-server `PROGRAM`, which replays the backup "+
 		"(default: the one next to redis-backup, or in PATH)")
 	sizeFlag(f, &o.MaxMemory, "max-memory", "let the replay use this `SIZE` of memory (default: 80% of what is free)")

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"net"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -19,7 +18,6 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"vermilion/internal/base/process"
 	"vermilion/internal/tools/backup/archive"
 	"vermilion/internal/tools/backup/restore"
 	"vermilion/internal/tools/backup/store"
@@ -60,7 +58,7 @@ func (in *invocation) runCommand() *cobra.Command {
 	f := c.Flags()
 	o := archiveFlags(f)
 	var replay restore.Options
-	serverFlags(f, &replay)
+	in.serverFlags(f, &replay)
 	f.StringArrayVar(&in.identities, "identity", nil,
 		"verify with the age keys in `FILE`; without them, only the checksums of an encrypted backup are verified")
 	o.Verify = func(ctx context.Context) (bool, error) { return in.verifyLatest(ctx, o.Store, replay) }
@@ -70,13 +68,13 @@ func (in *invocation) runCommand() *cobra.Command {
 			max(o.MergeInterval, o.UploadInterval) > time.Hour {
 			return cmdline.Usage(errors.New("the intervals must be positive, and at most 1h for merges and uploads"))
 		}
-		if o.Spool, err = spoolFor(o.Spool, location); err != nil {
+		if o.Spool, err = SpoolFor(o.Spool, location); err != nil {
 			return err
 		}
 		if _, err := in.open(o.Store); err != nil { // a bad --identity must not wait for the first verification
 			return err
 		}
-		process.SurviveClosedOutput()
+		in.machine.SurviveClosedOutput()
 		return in.archive(ctx, *o, *metricsAddress)
 	})
 }
@@ -101,7 +99,7 @@ func (in *invocation) onSource(
 	connection := connectionFlags(c.Flags(), "REDIS_BACKUP_SOURCE_PASSWORD")
 	c.Args = cmdline.Operands("SOURCE", "REPOSITORY")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		source, err := parseServer(args[0], connection)
+		source, err := in.parseServer(args[0], connection)
 		if err != nil {
 			return err
 		}
@@ -149,7 +147,7 @@ func (in *invocation) archive(ctx context.Context, o archive.Options, metricsAdd
 		return err
 	}
 	if metricsAddress != "" {
-		listener, err := net.Listen("tcp", metricsAddress)
+		listener, err := in.machine.Listen("tcp", metricsAddress)
 		if err != nil {
 			return fmt.Errorf("serve metrics: %w", err)
 		}
@@ -184,8 +182,8 @@ func durationFlag(d *time.Duration) func(string) error {
 	}
 }
 
-// spoolFor returns the subdirectory of parent, or of the default directory, for the objects of one repository.
-func spoolFor(parent, repository string) (_ string, err error) {
+// SpoolFor returns the subdirectory of parent, or of the default directory, for the objects of one repository.
+func SpoolFor(parent, repository string) (_ string, err error) {
 	if parent == "" {
 		cache, err := os.UserCacheDir()
 		if err != nil {

@@ -28,7 +28,7 @@ func (in *invocation) verifyCommand() *cobra.Command {
 	f.Func("max-age", "fail if the backup ends more than `DURATION` ago (default 1d); 0 accepts any age",
 		durationFlag(&o.MaxAge))
 	f.BoolVar(&o.Latest, "latest", false, "check only the latest state")
-	serverFlags(f, &o.Options)
+	in.serverFlags(f, &o.Options)
 	in.readerFlags(f)
 	return in.onRepository(c, func(ctx context.Context, repo *repository.Repository) error {
 		return in.verify(ctx, repo, o)

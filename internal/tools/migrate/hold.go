@@ -6,9 +6,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 
+	"vermilion/internal/base/simtime"
 	"vermilion/internal/tools/remote"
 )
 
@@ -25,7 +25,7 @@ type hold struct {
 
 	isActive atomic.Bool // the writes rely on import-mode, and new connections join the import
 
-	mu     sync.Mutex
+	mu     simtime.Mutex
 	joined map[string]string // client.nameOf the masters that have been in the mode, by run_id
 }
 

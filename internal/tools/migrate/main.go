@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"os/signal"
 	"runtime"
 	"strconv"
 	"strings"
@@ -16,7 +15,6 @@ import (
 	"github.com/spf13/pflag"
 
 	"vermilion/internal/base/num"
-	"vermilion/internal/base/process"
 	"vermilion/internal/net/tlsconf"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/tools/cmdline"
@@ -49,7 +47,15 @@ const (
 
 // Main runs redis-migrate and returns its exit code. args does not include the program name.
 func Main(args []string, stdout, stderr io.Writer) int {
-	o := &commandLine{Options: Options{CutoverLag: -1, RetryTimeout: time.Minute, Out: stdout}}
+	// A copy keeps only a few batches, so the collector would run after nearly each. It counts this block as live, but
+	// no page of it is ever touched.
+	defer runtime.KeepAlive(make([]byte, 24<<20))
+	return Execute(args, cmdline.OS(stdout, stderr))
+}
+
+// Execute is like Main on any machine.
+func Execute(args []string, machine *cmdline.Machine) int {
+	o := &commandLine{Options: Options{CutoverLag: -1, RetryTimeout: time.Minute, Out: machine.Stdout}}
 	root := &cobra.Command{
 		Use:  "redis-migrate [options] SOURCE TARGET",
 		Long: description,
@@ -58,13 +64,11 @@ func Main(args []string, stdout, stderr io.Writer) int {
 			if err := o.complete(args[0], args[1]); err != nil {
 				return cmdline.Usage(err)
 			}
+			o.From.DialTimeout, o.To.DialTimeout = machine.DialTimeout, machine.DialTimeout
 			if !o.DryRun && !o.Compare {
-				process.SurviveClosedOutput()
+				machine.SurviveClosedOutput()
 			}
-			// A copy keeps only a few batches, so the collector would run after nearly each. It counts this block as
-			// live, but no page of it is ever touched.
-			defer runtime.KeepAlive(make([]byte, 24<<20))
-			o.Cutover = handleSignals(stderr, &o.hold)
+			o.Cutover = handleSignals(machine, &o.hold)
 			err := Run(&o.Options)
 			if errors.Is(err, ErrProblems) {
 				return cmdline.WithStatus(exitProblems, err)
@@ -73,23 +77,23 @@ func Main(args []string, stdout, stderr io.Writer) int {
 		},
 	}
 	o.defineFlags(root.Flags())
-	status, _ := cmdline.Run(root, args, stdout, stderr)
+	status, _ := cmdline.Run(root, args, machine.Stdout, machine.Stderr)
 	return status
 }
 
 var errStopped = errors.New("stopped; run the same command again to resume")
 
 // handleSignals exits on SIGINT and SIGTERM, and returns a channel with the requests for a cutover.
-func handleSignals(stderr io.Writer, h *hold) <-chan struct{} {
+func handleSignals(machine *cmdline.Machine, h *hold) <-chan struct{} {
 	cutover := make(chan struct{}, 1)
 	signals := make(chan os.Signal, 1)
-	signal.Notify(signals, append([]os.Signal{os.Interrupt, syscall.SIGTERM}, cutoverSignals...)...)
+	machine.Notify(signals, append([]os.Signal{os.Interrupt, syscall.SIGTERM}, cutoverSignals...)...)
 	go func() {
 		for s := range signals {
 			if s == os.Interrupt || s == syscall.SIGTERM {
 				// No cleanup is needed, because the next run can recover from a kill at any point.
-				fmt.Fprintln(stderr, "\nredis-migrate:", h.explain(errStopped))
-				os.Exit(exitStopped)
+				fmt.Fprintln(machine.Stderr, "\nredis-migrate:", h.explain(errStopped))
+				machine.Exit(exitStopped)
 			}
 			select {
 			case cutover <- struct{}{}:

@@ -4,9 +4,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 	"time"
 
+	"vermilion/internal/base/simtime"
 	"vermilion/internal/tools/fifo"
 	"vermilion/internal/tools/remote"
 	"vermilion/internal/tools/topology"
@@ -21,7 +21,7 @@ type replLink struct {
 	retryTimeout time.Duration
 	logf         func(format string, args ...any)
 
-	mu       sync.Mutex
+	mu       simtime.Mutex
 	conn     *remote.Conn  // nil while disconnected
 	feed     topology.Feed // of conn
 	id       string

@@ -39,6 +39,8 @@ type Server struct {
 
 	// DialTCP, if not nil, opens all TCP connections, also those to the Sentinels and to other nodes.
 	DialTCP func(host string) (net.Conn, error)
+	// DialTimeout, if not nil, replaces net.DialTimeout.
+	DialTimeout func(network, address string, timeout time.Duration) (net.Conn, error)
 }
 
 // Parse parses a server address in one of these forms:
@@ -142,13 +144,17 @@ func (s *Server) Connect(host string) (net.Conn, error) {
 }
 
 func (s *Server) openSocket(host string) (net.Conn, error) {
+	dial := s.DialTimeout
+	if dial == nil {
+		dial = net.DialTimeout
+	}
 	switch {
 	case strings.ContainsAny(host, `/\`):
-		return net.DialTimeout("unix", host, dialTimeout)
+		return dial("unix", host, dialTimeout)
 	case s.DialTCP != nil:
 		return s.DialTCP(host)
 	}
-	return net.DialTimeout("tcp", host, dialTimeout)
+	return dial("tcp", host, dialTimeout)
 }
 
 // DialSentinel connects to a Sentinel. Unless the Sentinels have their own login, it first tries without credentials,
@@ -156,7 +162,7 @@ func (s *Server) openSocket(host string) (net.Conn, error) {
 func (s *Server) DialSentinel(host string) (*Conn, error) {
 	sentinel := &Server{
 		User: s.SentinelUser, Password: s.SentinelPassword, PasswordFile: s.SentinelPasswordFile,
-		TLS: s.TLS, TLSConfig: s.TLSConfig, DialTCP: s.DialTCP,
+		TLS: s.TLS, TLSConfig: s.TLSConfig, DialTCP: s.DialTCP, DialTimeout: s.DialTimeout,
 	}
 	c, err := sentinel.Dial(host)
 	if err != nil && s.SentinelPassword == "" {

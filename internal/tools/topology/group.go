@@ -7,9 +7,9 @@ import (
 	"net"
 	"slices"
 	"strconv"
-	"sync"
 	"time"
 
+	"vermilion/internal/base/simtime"
 	"vermilion/internal/tools/remote"
 )
 
@@ -20,7 +20,7 @@ var ErrDurableCluster = errors.New("the Raft group has become a durable cluster"
 // group is what an Endpoint has learned about the Raft group of its server, or about all groups of its durable cluster.
 // The address of any node stands for the leader, or for the cluster. It is safe for concurrent use.
 type group struct {
-	mu       sync.Mutex
+	mu       simtime.Mutex
 	isSingle bool     // the server does not belong to a group
 	nodes    []string // the addresses of the group's nodes; nil unless the server is known to belong to a group
 	isPlain  bool     // FindMaster has returned a leader, so the caller takes the group for one server

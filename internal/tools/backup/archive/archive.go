@@ -41,6 +41,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"vermilion/internal/base/simtime"
 	"vermilion/internal/tools/backup/repository"
 	"vermilion/internal/tools/backup/store"
 	"vermilion/internal/tools/remote"
@@ -118,7 +119,7 @@ type Archiver struct {
 	config      atomic.Pointer[repository.Config] // not nil once a shard runs
 	verified    atomic.Pointer[verification]      // nil until there is one
 
-	configMu     sync.Mutex // serializes loadCatalog
+	configMu     simtime.Mutex // serializes loadCatalog
 	isRegistered atomic.Bool
 
 	// These belong to maintain.

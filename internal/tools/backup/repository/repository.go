@@ -53,6 +53,8 @@ type Repository struct {
 	intact sync.Map                    // the Objects that CheckOnce has checked
 	config atomic.Pointer[namedConfig] // the last one that was read
 
+	decoders sync.Pool // not global, because a decoder has channels, which two simulations must not share
+
 	mu       sync.Mutex
 	segments map[Object][]Segment // the cache of segmentsIn
 }
@@ -61,7 +63,7 @@ type Repository struct {
 // reading of encrypted keys and values needs. A user who has one expects encryption, so plain content is then refused.
 // The stored Config has no say in that, because anyone who can write to the store can replace it.
 func Open(s store.Store, identityFiles ...string) (*Repository, error) {
-	r := &Repository{store: s, segments: map[Object][]Segment{}}
+	r := &Repository{store: s, segments: map[Object][]Segment{}, decoders: sync.Pool{New: newDecoder}}
 	for _, name := range identityFiles {
 		text, err := textfile.ReadTrimmed(name)
 		if err != nil {
@@ -183,21 +185,22 @@ func (r *Repository) Check(ctx context.Context, o Object) error {
 	})
 }
 
-var decoders = sync.Pool{New: func() any {
+func newDecoder() any {
 	d, _ := zstd.NewReader(nil, zstd.WithDecoderConcurrency(1),
 		zstd.WithDecoderMaxWindow(8*windowSize)) // the options are valid
 	return d
-}}
+}
 
 // A content reads the decrypted and decompressed payload of a frame.
 type content struct {
 	frames  *frameReader
 	decoder *zstd.Decoder
-	size    int64 // so far
+	pool    *sync.Pool // takes the decoder back
+	size    int64      // so far
 }
 
 func (r *Repository) openContent(f *frameReader) (*content, error) {
-	c := &content{frames: f}
+	c := &content{frames: f, pool: &r.decoders}
 	var payload io.Reader = f
 	if f.header.Encrypted {
 		if len(r.identities) == 0 {
@@ -214,7 +217,7 @@ func (r *Repository) openContent(f *frameReader) (*content, error) {
 	} else if len(r.identities) > 0 && !r.AllowUnencrypted {
 		return nil, ErrNotEncrypted
 	}
-	c.decoder = decoders.Get().(*zstd.Decoder)
+	c.decoder = c.pool.Get().(*zstd.Decoder)
 	return c, c.decoder.Reset(payload)
 }
 
@@ -242,5 +245,5 @@ func (c *content) Read(p []byte) (int, error) {
 
 func (c *content) close() {
 	_ = c.decoder.Reset(nil) // only releases the input
-	decoders.Put(c.decoder)
+	c.pool.Put(c.decoder)
 }

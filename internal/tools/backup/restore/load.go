@@ -76,7 +76,7 @@ func (j *job) startScratch() (*scratch, error) {
 		}
 		args = append(args, tier...)
 	}
-	return startScratch(j.ctx, j.Server, j.databases, budget, args)
+	return startScratch(j.ctx, j.Machine, j.Server, j.databases, budget, args)
 }
 
 // A probe makes a replay wait for the scratch server at intervals. That is slow, but shows where a command fails.

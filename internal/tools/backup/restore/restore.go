@@ -31,6 +31,7 @@ import (
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/protocol/layout"
 	"vermilion/internal/tools/backup/repository"
+	"vermilion/internal/tools/cmdline"
 	"vermilion/internal/tools/migrate"
 	"vermilion/internal/tools/progress"
 	"vermilion/internal/tools/remote"
@@ -67,11 +68,12 @@ type Options struct {
 	ShiftTTL bool
 	Digest   bool
 
-	Server    string    // the redis-server program; "" to look for it
-	MaxMemory int64     // of the scratch server, in bytes; 0 for most of what is available
-	TierDir   string    // where the scratch server keeps the values that exceed that
-	DeepPaths string    // the source's json-auto-create-deep-paths, or "" if it is not known
-	Problems  io.Writer // receives what the target lacks or already has
+	Machine   *cmdline.Machine // runs the scratch server
+	Server    string           // the redis-server program; "" to look for it
+	MaxMemory int64            // of the scratch server, in bytes; 0 for most of what is available
+	TierDir   string           // where the scratch server keeps the values that exceed that
+	DeepPaths string           // the source's json-auto-create-deep-paths, or "" if it is not known
+	Problems  io.Writer        // receives what the target lacks or already has
 }
 
 // withDefinitions reports whether the functions and indexes are restored too.

@@ -22,6 +22,7 @@ import (
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/protocol/replication"
+	"vermilion/internal/tools/cmdline"
 	"vermilion/internal/tools/remote"
 	"vermilion/internal/tools/topology"
 )
@@ -89,6 +90,7 @@ type scratch struct {
 	exit     error
 	warnings []string
 
+	server  remote.Server // connects to the socket
 	client  *remote.Conn
 	link    net.Conn // the replication link
 	acks    *bufio.Reader
@@ -113,7 +115,7 @@ func findServer() (string, error) {
 
 // startScratch starts a scratch server and waits until it asks for a snapshot. The caller must call close.
 func startScratch(
-	ctx context.Context, program string, databases int, budget int64, args []string,
+	ctx context.Context, machine *cmdline.Machine, program string, databases int, budget int64, args []string,
 ) (s *scratch, err error) {
 	if program == "" {
 		if program, err = findServer(); err != nil {
@@ -121,26 +123,33 @@ func startScratch(
 		}
 	}
 	// A replica connects only over TCP. Other users can reach the port, so the replica must give a password.
-	listener, err := net.ListenTCP("tcp4", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	listener, err := machine.Listen("tcp4", "127.0.0.1:0")
 	if err != nil {
 		return nil, err
 	}
 	defer listener.Close()
 	s = &scratch{parent: ctx, budget: budget, exited: make(chan struct{})}
+	s.server.DialTimeout = machine.DialTimeout
 	if s.dir, err = os.MkdirTemp("", "redis-backup-"); err != nil {
 		return nil, err
 	}
 	s.ctx, s.abort = context.WithCancelCause(ctx)
 	context.AfterFunc(s.ctx, func() { listener.Close() })
 	password := rand.Text()
-	cmd := exec.CommandContext(s.ctx, program, "-", "--dir", s.dir)
-	cmd.Args = append(cmd.Args, args...)
-	cmd.Env = append(os.Environ(), "REDIS_PASSWORD=", "REDIS_PASSWORD_FILE=") // the image's server would require them
-	port := listener.Addr().(*net.TCPAddr).Port
-	cmd.Stdin = strings.NewReader(fmt.Sprintf(scratchConfig, s.socket(), databases, port, password))
-	go s.supervise(cmd)
+	config := fmt.Sprintf(scratchConfig, s.socket(), databases, listener.Addr().(*net.TCPAddr).Port, password)
+	args = append([]string{program, "-", "--dir", s.dir}, args...)
+	run := machine.RunServer
+	if run == nil {
+		run = s.runProcess
+	}
+	log, output := io.Pipe()
+	go func() {
+		defer output.Close()
+		s.exit = run(s.ctx, args, config, output)
+	}()
+	go s.supervise(log)
 	if err = s.accept(listener, password); err == nil {
-		s.client, err = new(remote.Server).Dial(s.socket())
+		s.client, err = s.server.Dial(s.socket())
 	}
 	if err == nil {
 		_, err = s.client.Do("DEBUG", "SET-ALLOW-ACCESS-EXPIRED", "1")
@@ -156,22 +165,28 @@ func (s *scratch) cancel() { s.abort(nil) }
 
 func (s *scratch) socket() string { return filepath.Join(s.dir, "socket") }
 
-// supervise runs the server and collects its warnings. They are only quoted to the user, and decide nothing.
-func (s *scratch) supervise(cmd *exec.Cmd) {
-	defer close(s.exited)
-	defer s.cancel()
+// runProcess runs the server as a child process, whose memory it watches.
+func (s *scratch) runProcess(ctx context.Context, args []string, config string, log io.Writer) error {
 	runtime.LockOSThread() // the child is killed when this thread ends
+	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
+	cmd.Env = append(os.Environ(), "REDIS_PASSWORD=", "REDIS_PASSWORD_FILE=") // the image's server would require them
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = strings.NewReader(config), log, log
 	cmd.SysProcAttr = childAttributes()
-	log, err := cmd.StdoutPipe()
-	if err == nil {
-		cmd.Stderr = cmd.Stdout
-		err = cmd.Start()
-	}
-	if err != nil {
-		s.exit = err
-		return
+	if err := cmd.Start(); err != nil {
+		return err
 	}
 	go s.watchMemory(cmd.Process.Pid, s.budget)
+	if err := cmd.Wait(); ctx.Err() == nil || cmd.ProcessState.Exited() {
+		return err
+	}
+	return nil
+}
+
+// supervise collects the server's warnings until it has ended. They are only quoted to the user, and decide nothing.
+func (s *scratch) supervise(log io.Reader) {
+	defer close(s.exited)
+	defer s.cancel()
+	var err error
 	for in := bufio.NewReader(log); err == nil; {
 		var line string
 		line, err = in.ReadString('\n')
@@ -186,9 +201,6 @@ func (s *scratch) supervise(cmd *exec.Cmd) {
 		if line != "" && line != "Reading config from stdin" && !isAdvice && len(s.warnings) < maxWarnings {
 			s.warnings = append(s.warnings, line)
 		}
-	}
-	if err := cmd.Wait(); s.ctx.Err() == nil || cmd.ProcessState.Exited() {
-		s.exit = err
 	}
 }
 
@@ -401,7 +413,7 @@ var snapshotOptions = rdb.ReadOptions{MaxBuffered: math.MaxInt, NoChecksum: true
 
 // snapshot calls read with an RDB file of the server's data in the given format version.
 func (s *scratch) snapshot(version int, compress bool, read func(io.Reader) error) error {
-	c, err := new(topology.Endpoint).Dial(s.socket())
+	c, err := (&topology.Endpoint{Server: s.server}).Dial(s.socket())
 	if err != nil {
 		return err
 	}
