@@ -28,13 +28,23 @@ func Eventually(tb testing.TB, description string, cond func() bool) {
 // cluster is up, and every replica has synchronized.
 func FormCluster(tb testing.TB, masters, replicas []string) {
 	tb.Helper()
+	FormClusterWith(tb, func(address string) (net.Conn, error) { return net.Dial("tcp", address) }, masters, replicas)
+}
+
+// FormClusterWith is like FormCluster, for nodes that dial connects to.
+func FormClusterWith(tb testing.TB, dial func(address string) (net.Conn, error), masters, replicas []string) {
+	tb.Helper()
 	const slots = 16384
 	nodes := map[string]*Server{}
 	for i, address := range slices.Concat(masters, replicas) {
 		if address == "" {
 			continue
 		}
-		n := Dial(tb, "tcp", address)
+		conn, err := dial(address)
+		if err != nil {
+			tb.Fatal(err)
+		}
+		n := newServer(tb, conn)
 		defer n.conn.Close()
 		nodes[address] = n
 		n.must("CLUSTER", "SET-CONFIG-EPOCH", fmt.Sprint(i+1))

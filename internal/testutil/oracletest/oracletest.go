@@ -73,6 +73,10 @@ func Dial(tb testing.TB, network, address string) *Server {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { conn.Close() })
+	return newServer(tb, conn)
+}
+
+func newServer(tb testing.TB, conn net.Conn) *Server {
 	return &Server{tb, conn, bufio.NewReaderSize(conn, 1<<16), bufio.NewWriterSize(conn, 1<<16)}
 }
 
