@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"vermilion/internal/tools/backup/archive"
-	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // replicaPrivileges are the documented rules for Redis and Valkey.
@@ -14,9 +14,8 @@ var replicaPrivileges = strings.Replace(archive.Privileges, "+replread", "+psync
 // Vermilion does not count the program as a replica, whether its user has the rights of a reader or of a replica.
 func TestAccounts(t *testing.T) {
 	for name, rules := range map[string]string{"reader": archive.Privileges, "replica": replicaPrivileges} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			r, s := inDirectory(t), serve(t, oracle.Ours(t))
+		tooltest.Case(t, name, func(t *testing.T) {
+			r, s := inDirectory(t), serve(t, tooltest.Ours(t))
 			s.Client(t).Must(t, strings.Fields("ACL SETUSER backup on >secret "+rules)...)
 			source := "redis://backup:secret@" + s.Addr
 			r.follow(source)

@@ -9,7 +9,9 @@ import (
 
 	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/internal/testutil/testclock"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 const (
@@ -19,12 +21,29 @@ const (
 	standardPositions = 12
 )
 
-func TestSentinel(t *testing.T)  { playCampaign(t, "ours", startPair, inDirectory(t)) }
-func TestRaftGroup(t *testing.T) { playCampaign(t, "ours", startGroup, inDirectory(t).encrypted()) }
-func TestRedis8(t *testing.T) {
-	playCampaign(t, oracletest.Redis8, startPair, inDirectory(t).encrypted())
+func TestSentinel(t *testing.T) {
+	t.Parallel()
+	tooltest.Simulate(t, func(t *testing.T) { playCampaign(t, tooltest.Ours(t), startPair, inDirectory(t)) })
 }
-func TestValkey9(t *testing.T) { playCampaign(t, oracletest.Valkey9, startPair, inDirectory(t)) }
+
+func TestRaftGroup(t *testing.T) {
+	t.Parallel()
+	tooltest.Simulate(t, func(t *testing.T) {
+		playCampaign(t, tooltest.Ours(t), startGroup, inDirectory(t).encrypted())
+	})
+}
+
+func TestRedis8(t *testing.T) {
+	testclock.Real(t)
+	t.Parallel()
+	playCampaign(t, oracle.Newer(t, oracletest.Redis8), startPair, inDirectory(t).encrypted())
+}
+
+func TestValkey9(t *testing.T) {
+	testclock.Real(t)
+	t.Parallel()
+	playCampaign(t, oracle.Newer(t, oracletest.Valkey9), startPair, inDirectory(t))
+}
 
 // A history is the state of a campaign.
 type history struct {
@@ -45,15 +64,13 @@ type history struct {
 	lost string // a timeline of which the last event has lost recorded writes
 }
 
-func playCampaign(t *testing.T, server string, start func(*testing.T, oracle.Binary) source, repo *repository) {
-	t.Parallel()
-	bin := oracle.Named(t, server)
+func playCampaign(t *testing.T, bin oracle.Binary, start func(*testing.T, oracle.Binary) source, repo *repository) {
 	h := &history{
 		t: t, rng: rand.New(rand.NewPCG(campaign.Seed(t), 0)), source: start(t, bin), repo: repo,
 		viewer: newViewer(t, bin), batch: 4, restored: map[position]bool{},
 	}
 	h.workload = coreTypes(h.rng)
-	if server == "ours" {
+	if bin.IsOurs {
 		h.workload = allTypes(t, h.viewer.Server, h.rng)
 	}
 	positions := campaign.Size(t, fullPositions)
@@ -176,7 +193,7 @@ func (h *history) breakStore() {
 	logged := len(p.log())
 	h.repo.setBroken(true)
 	h.write()
-	oracle.Eventually(h.t, "that the program reports the failure", func() bool {
+	tooltest.Eventually(h.t, "that the program reports the failure", func() bool {
 		return storeFailure.MatchString(p.log()[logged:])
 	})
 	p.kill()
@@ -230,7 +247,7 @@ func (h *history) loseWrites() {
 	h.awaitStored()
 	p.detachReplica()
 	h.write()
-	if p.bin.Name == "ours" {
+	if p.master().IsOurs {
 		h.lost = h.awaitStored().id
 	} else { // the program may follow the replica
 		for i := range h.checkpoints {
@@ -248,7 +265,7 @@ func (h *history) prune() {
 	h.write()
 	first := h.repo.bases()
 	h.awaitMerge()
-	oracle.Eventually(h.t, "a new base", func() bool { return hasOthers(h.repo.bases(), first) })
+	tooltest.Eventually(h.t, "a new base", func() bool { return hasOthers(h.repo.bases(), first) })
 	based := time.Now()
 	h.write()
 	h.awaitStored()
@@ -257,7 +274,7 @@ func (h *history) prune() {
 	retention := time.Since(based)
 	logged := len(p.log())
 	p.start("--retain", retention.String(), "--merge-interval", "200ms")
-	oracle.Eventually(h.t, "that a base is pruned", func() bool {
+	tooltest.Eventually(h.t, "that a base is pruned", func() bool {
 		return strings.Contains(p.log()[logged:], "pruned") && hasOthers(first, h.repo.bases())
 	})
 	p.kill()
@@ -273,7 +290,7 @@ func (h *history) prune() {
 // awaitMerge waits until an object disappears. Without pruning, only merging does that.
 func (h *history) awaitMerge() {
 	var objects []string
-	oracle.Eventually(h.t, "that segments are merged", func() bool {
+	tooltest.Eventually(h.t, "that segments are merged", func() bool {
 		time.Sleep(50 * time.Millisecond)
 		before := objects
 		objects = h.repo.objects()

@@ -13,6 +13,7 @@ import (
 	"vermilion/test/commandgen"
 	"vermilion/test/differential"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // A checkpoint records what the source held at a position.
@@ -41,7 +42,7 @@ func (v *viewer) restoreCheckpoint(r *repository, m checkpoint) error {
 
 // digestOf returns a checksum of the keys and functions of a server. On Vermilion, it also covers the deadlines and
 // the index definitions.
-func digestOf(t *testing.T, s *oracle.Server, c *oracle.Client) (string, error) {
+func digestOf(t *testing.T, s *tooltest.Server, c *oracle.Client) (string, error) {
 	if s.Name != "ours" {
 		functions := c.Must(t, "FUNCTION", "LIST", "WITHCODE").Raw
 		return fmt.Sprintf("%s %q", c.Must(t, "DEBUG", "DIGEST").Text, functions), nil
@@ -81,7 +82,7 @@ end
 return expired`
 
 // writeCheckpoint sends the commands to s, and then records its state. It fails if s is no longer the master.
-func writeCheckpoint(t *testing.T, s *oracle.Server, commands [][]string) (m checkpoint, err error) {
+func writeCheckpoint(t *testing.T, s *tooltest.Server, commands [][]string) (m checkpoint, err error) {
 	c, err := s.Dial()
 	if err != nil {
 		return m, err
@@ -89,7 +90,7 @@ func writeCheckpoint(t *testing.T, s *oracle.Server, commands [][]string) (m che
 	defer c.Close()
 	m.at = time.Now()
 	var reply oracle.Reply
-	oracle.Eventually(t, "that expired data is deleted", func() bool {
+	tooltest.Eventually(t, "that expired data is deleted", func() bool {
 		reply, err = pipeline(c, append(commands, []string{"EVAL", postponeExpiry, "0", s.Name})...)
 		commands = nil
 		return err != nil || reply.IsError() || reply.String() == ":0"
@@ -112,7 +113,7 @@ func writeCheckpoint(t *testing.T, s *oracle.Server, commands [][]string) (m che
 type workload func() [][]string
 
 // allTypes returns a workload of all of Vermilion's write commands, including those for functions and indexes.
-func allTypes(t *testing.T, s *oracle.Server, rng *rand.Rand) workload {
+func allTypes(t *testing.T, s *tooltest.Server, rng *rand.Rand) workload {
 	all, err := differential.ReadAllSpecs(s)
 	check(t, err)
 	specs := commandgen.ReplaySpecs(all)

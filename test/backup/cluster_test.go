@@ -13,9 +13,10 @@ import (
 	"time"
 
 	"vermilion/internal/base/crc"
+	"vermilion/internal/base/simtime"
 	"vermilion/internal/testutil/campaign"
-	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // accounts is the number of slots in use. Each has the counters {tag}a and {tag}b, which a transaction increments.
@@ -70,9 +71,9 @@ type cluster struct {
 	rng               *rand.Rand
 	repo              *repository
 	viewer            *viewer
-	masters, replicas [2]*oracle.Server
+	masters, replicas [2]*tooltest.Server
 	owners            [accounts]int
-	writing           sync.Mutex // held for each transaction
+	writing           simtime.Mutex // held for each transaction
 	pauses            []pause
 }
 
@@ -80,41 +81,43 @@ type cluster struct {
 // migrations.
 func TestCluster(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
-	p := c.repo.follow(c.masters[0].Addr, busyFlags...)
-	c.repo.awaitBase(len(c.masters))
-	stopWriting := c.write()
-	defer stopWriting()
-	c.pause()
-	restart := func() { // a slot moves meanwhile, which only the logs show
-		p.kill()
-		[]func(){c.migrateAtomically, c.migrateByKeyAtOnce}[c.rng.IntN(2)]()
-		p.start()
-	}
-	events := []func(){c.migrateAtomically, c.failOver, c.migrateByKey, restart}
-	for range campaign.Size(t, 4) {
-		for _, event := range events {
-			event()
-			c.pause()
+	tooltest.Simulate(t, func(t *testing.T) {
+		c := startCluster(t)
+		p := c.repo.follow(c.masters[0].Addr, busyFlags...)
+		c.repo.awaitBase(len(c.masters))
+		stopWriting := c.write()
+		defer stopWriting()
+		c.pause()
+		restart := func() { // a slot moves meanwhile, which only the logs show
+			p.kill()
+			[]func(){c.migrateAtomically, c.migrateByKeyAtOnce}[c.rng.IntN(2)]()
+			p.start()
 		}
-		c.rng.Shuffle(len(events), func(i, j int) { events[i], events[j] = events[j], events[i] })
-	}
-	stopWriting()
-	c.pause()
-	p.stop()
-	c.checkRestores()
+		events := []func(){c.migrateAtomically, c.failOver, c.migrateByKey, restart}
+		for range campaign.Size(t, 4) {
+			for _, event := range events {
+				event()
+				c.pause()
+			}
+			c.rng.Shuffle(len(events), func(i, j int) { events[i], events[j] = events[j], events[i] })
+		}
+		stopWriting()
+		c.pause()
+		p.stop()
+		c.checkRestores()
+	})
 }
 
 func startCluster(t *testing.T) *cluster {
 	c := &cluster{t: t, rng: rand.New(rand.NewPCG(campaign.Seed(t), 0)), repo: inDirectory(t)}
-	c.viewer = newViewer(t, oracle.Ours(t))
-	node := func() *oracle.Server {
-		return serve(t, oracle.Ours(t), "--cluster-enabled", "yes", "--cluster-port", freePort(t),
+	c.viewer = newViewer(t, tooltest.Ours(t))
+	node := func() *tooltest.Server {
+		return serve(t, tooltest.Ours(t), "--cluster-enabled", "yes", "--cluster-port", tooltest.FreePort(t),
 			"--cluster-node-timeout", "60000", "--cluster-manual-failover-timeout", "60000",
 			"--cluster-allow-replica-migration", "no")
 	}
-	c.masters, c.replicas = [2]*oracle.Server{node(), node()}, [2]*oracle.Server{node(), node()}
-	oracletest.FormCluster(t, []string{c.masters[0].Addr, c.masters[1].Addr},
+	c.masters, c.replicas = [2]*tooltest.Server{node(), node()}, [2]*tooltest.Server{node(), node()}
+	tooltest.FormCluster(t, []string{c.masters[0].Addr, c.masters[1].Addr},
 		[]string{c.replicas[0].Addr, c.replicas[1].Addr})
 	for i := range accounts {
 		c.owners[i] = 2 * i / accounts
@@ -169,7 +172,7 @@ func (c *cluster) pause() {
 		c.repo.awaitStored(positionOf(c.t, client))
 	}
 	// A divided slot is restored to the last offsets that the program has read from both shards.
-	oracle.Eventually(c.t, "that the latest state is that of the pause", func() bool {
+	tooltest.Eventually(c.t, "that the latest state is that of the pause", func() bool {
 		check(c.t, c.viewer.restore(c.repo))
 		return maps.Equal(counters{}.read(c.t, c.viewer.c), state)
 	})
@@ -181,7 +184,7 @@ func (c *cluster) pause() {
 	})
 }
 
-func (c *cluster) nodes() []*oracle.Server { return slices.Concat(c.masters[:], c.replicas[:]) }
+func (c *cluster) nodes() []*tooltest.Server { return slices.Concat(c.masters[:], c.replicas[:]) }
 
 func (c *cluster) id(shard int) string {
 	return string(c.masters[shard].Client(c.t).Must(c.t, "CLUSTER", "MYID").Text)
@@ -190,13 +193,19 @@ func (c *cluster) id(shard int) string {
 func (c *cluster) failOver() {
 	shard := c.rng.IntN(len(c.masters))
 	c.masters[shard], c.replicas[shard] = c.replicas[shard], c.masters[shard]
-	oracle.FailOver(c.t, c.masters[shard], c.nodes()...)
+	t, replica := c.t, c.masters[shard].Client(c.t)
+	tooltest.Eventually(t, "the replica is in sync", func() bool {
+		return replica.Info(t, "master_link_status") == "up"
+	})
+	tooltest.AwaitClusterAgreement(t, c.nodes()...)
+	replica.Must(t, "CLUSTER", "FAILOVER")
+	tooltest.Eventually(t, "the replica takes over", func() bool { return replica.Info(t, "role") == "master" })
 	awaitReplica(c.t, c.masters[shard], c.replicas[shard])
 	c.awaitOwners()
 }
 
 // knowsOwner reports whether a node redirects an account to its owner, or is that owner.
-func (c *cluster) knowsOwner(s *oracle.Server, client *oracle.Client, account int) bool {
+func (c *cluster) knowsOwner(s *tooltest.Server, client *oracle.Client, account int) bool {
 	reply, err := client.Do("EXISTS", tagOf(account)+"a")
 	check(c.t, err)
 	owner := c.masters[c.owners[account]]
@@ -207,7 +216,7 @@ func (c *cluster) awaitOwners() {
 	for _, s := range c.nodes() {
 		client := s.Client(c.t)
 		for account := range accounts {
-			oracle.Eventually(c.t, "that all nodes agree", func() bool { return c.knowsOwner(s, client, account) })
+			tooltest.Eventually(c.t, "that all nodes agree", func() bool { return c.knowsOwner(s, client, account) })
 		}
 	}
 }
@@ -226,9 +235,9 @@ func (c *cluster) migrate(move func(account int, slot string, from, to int)) {
 func (c *cluster) migrateAtomically() {
 	c.migrate(func(account int, slot string, from, to int) {
 		source, target, id := c.masters[from].Client(c.t), c.masters[to].Client(c.t), c.id(to)
-		oracle.AwaitClusterAgreement(c.t, c.nodes()...)
+		tooltest.AwaitClusterAgreement(c.t, c.nodes()...)
 		source.Must(c.t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", id)
-		oracle.Eventually(c.t, "the migration", func() bool { return c.knowsOwner(c.masters[to], target, account) })
+		tooltest.Eventually(c.t, "the migration", func() bool { return c.knowsOwner(c.masters[to], target, account) })
 	})
 }
 

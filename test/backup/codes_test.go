@@ -15,7 +15,8 @@ import (
 func TestRestoreNeedsNoServerLog(t *testing.T) {
 	// Not parallel, because a program cannot be run while a forked process still has it open for writing.
 	silent := filepath.Join(t.TempDir(), "silent-server")
-	check(t, os.WriteFile(silent, fmt.Appendf(nil, "#!/bin/sh\nexec %q \"$@\" >/dev/null\n", oracle.Ours(t).Path), 0o755))
+	text := fmt.Appendf(nil, "#!/bin/sh\nexec %q \"$@\" >/dev/null\n", oracle.Ours(t).Path)
+	check(t, os.WriteFile(silent, text, 0o755))
 	wantOneKey := func(t *testing.T, s *script) {
 		var r restoreResult
 		decode(t, s.must("restore", "--server", silent, "--json", "--output", filepath.Join(t.TempDir(), "rdb")), &r)

@@ -14,6 +14,7 @@ import (
 	"vermilion/internal/tools/backup/archive"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 const half = crc.Slots / 2
@@ -33,8 +34,8 @@ type moment struct{ from, to time.Time }
 
 func newDurable(t *testing.T, options grouptest.Options) *durable {
 	options.Args = sourceArgs
-	c := grouptest.NewCluster(options)
-	return &durable{Cluster: c, t: t, repo: inDirectory(t), viewer: newViewer(t, oracle.Ours(t))}
+	c := grouptest.NewCluster(tooltest.GroupOptions(t, options))
+	return &durable{Cluster: c, t: t, repo: inDirectory(t), viewer: newViewer(t, tooltest.Ours(t))}
 }
 
 // startDurable starts a cluster with two shards, and with keys. The spare groups have not joined.
@@ -112,16 +113,21 @@ func (d *durable) checkLatest(p *program) {
 	d.trackedWriter.check(time.Now(), time.Now(), d.viewer.c)
 }
 
-// checkServed checks that the shards have all acknowledged writes. Replicas have no leadership to lose meanwhile.
+// checkServed checks that the shards have all acknowledged writes.
 func (d *durable) checkServed(c *grouptest.Cluster) {
 	d.t.Helper()
-	var copies []*oracle.Client
-	for _, g := range c.Shards {
-		replica := serve(d.t, oracle.Ours(d.t), "--replicaof", "127.0.0.1 "+g.AwaitLeader(d.t).Port).Client(d.t)
-		oracle.Eventually(d.t, "a replica", func() bool { return replica.Info(d.t, "master_link_status") == "up" })
+	d.trackedWriter.check(time.Now(), time.Now(), copiesOf(d.t, c.Shards)...)
+}
+
+// copiesOf connects to a new replica of each group. Replicas have no leadership to lose while the test reads from them.
+func copiesOf(t *testing.T, groups []*grouptest.Group) (copies []*oracle.Client) {
+	t.Helper()
+	for _, g := range groups {
+		replica := serve(t, tooltest.Ours(t), "--replicaof", tooltest.InGroup(t, g.AwaitLeader(t)).HostPort()).Client(t)
+		tooltest.Eventually(t, "a replica", func() bool { return replica.Info(t, "master_link_status") == "up" })
 		copies = append(copies, replica)
 	}
-	d.trackedWriter.check(time.Now(), time.Now(), copies...)
+	return copies
 }
 
 // wantNoGap fails the test unless each shard has one range, which its first base begins.
@@ -148,12 +154,17 @@ func failOver(t *testing.T, g *grouptest.Group) {
 func TestGroupGrows(t *testing.T) {
 	t.Parallel()
 	const fullSize = 5_000_000
-	keys, timeout := 20_000, 500*time.Millisecond
-	step := half / 4
-	if campaign.Size(t, fullSize) >= fullSize {
-		keys, timeout = fullSize, grouptest.SteadyTimeout
-		step = half / 16 // a single move must end well within the time for which Move waits
+	if campaign.Size(t, fullSize) < fullSize {
+		tooltest.Simulate(t, func(t *testing.T) { testGroupGrows(t, 20_000, half/4, 500*time.Millisecond) })
+		return
 	}
+	// So many keys need processes, because a world has all disks and logs in one heap. A single move must end well
+	// within the time for which Move waits.
+	testGroupGrows(t, fullSize, half/16, grouptest.SteadyTimeout)
+}
+
+// testGroupGrows moves the slots in portions of step.
+func testGroupGrows(t *testing.T, keys, step int, timeout time.Duration) {
 	d, first, second := startPlain(t, keys, timeout)
 	p := d.follow(first)
 	d.repo.awaitBase(1)
@@ -198,8 +209,7 @@ func TestGroupGrows(t *testing.T) {
 func TestGroupGrowsUnobserved(t *testing.T) {
 	t.Parallel()
 	for name, keepsSpool := range map[string]bool{"same spool": true, "new spool": false} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+		tooltest.Case(t, name, func(t *testing.T) {
 			d, first, second := startPlain(t, 5000, 500*time.Millisecond)
 			p := d.follow(first)
 			stopWriting := d.trackedWriter.write()
@@ -236,152 +246,195 @@ func TestGroupGrowsUnobserved(t *testing.T) {
 // Leaders fail, slots move, a shard joins, and the shard whose address the program has been given leaves.
 func TestDurableCluster(t *testing.T) {
 	t.Parallel()
-	d, groups := startDurable(t, 1)
-	p := d.follow(groups[0])
-	stopWriting := d.trackedWriter.write()
-	d.awaitStored(d.Shards...)
-	d.Join(t, groups[2])
-	for i := range campaign.Size(t, 10) {
-		failOver(t, groups[i%3])
-		d.Move(t, groups[(i+2)%3], 0, 999)
+	tooltest.Simulate(t, func(t *testing.T) {
+		d, groups := startDurable(t, 1)
+		p := d.follow(groups[0])
+		stopWriting := d.trackedWriter.write()
 		d.awaitStored(d.Shards...)
-	}
-	d.Move(t, groups[2], 0, 999)
-	d.Move(t, groups[1], 1000, half-1)
-	d.AwaitSettled(t)
-	d.awaitStored(d.Shards...)
-	groups[0].Must(t, "CLUSTER", "RESET")
-	for _, n := range groups[0].Nodes {
-		n.Kill(t)
-	}
-	d.Shards = groups[1:]
-	failOver(t, groups[1])
-	p.awaitLog("retiring a shard", 1)
-	d.awaitStored(d.Shards...)
-	d.awaitStored(d.Shards...)
-	stopWriting()
+		d.Join(t, groups[2])
+		for i := range campaign.Size(t, 10) {
+			failOver(t, groups[i%3])
+			d.Move(t, groups[(i+2)%3], 0, 999)
+			d.awaitStored(d.Shards...)
+		}
+		d.Move(t, groups[2], 0, 999)
+		d.Move(t, groups[1], 1000, half-1)
+		d.AwaitSettled(t)
+		d.awaitStored(d.Shards...)
+		groups[0].Must(t, "CLUSTER", "RESET")
+		for _, n := range groups[0].Nodes {
+			n.Kill(t)
+		}
+		d.Shards = groups[1:]
+		failOver(t, groups[1])
+		p.awaitLog("retiring a shard", 1)
+		d.awaitStored(d.Shards...)
+		d.awaitStored(d.Shards...)
+		stopWriting()
 
-	d.checkLatest(p)
-	moments := d.stored[:len(d.stored)-1]
-	for _, m := range moments {
-		d.checkRestoreAt(m.to)
-	}
-	d.checkRestoresBetween(moments[0].to, moments[len(moments)-1].to, campaign.Size(t, 40))
-	d.repo.must("verify")
+		d.checkLatest(p)
+		moments := d.stored[:len(d.stored)-1]
+		for _, m := range moments {
+			d.checkRestoreAt(m.to)
+		}
+		d.checkRestoresBetween(moments[0].to, moments[len(moments)-1].to, campaign.Size(t, 40))
+		d.repo.must("verify")
+	})
 }
 
 // FLUSHALL on all shards is undone in the cluster itself.
 func TestUndoInDurableCluster(t *testing.T) {
 	t.Parallel()
-	d, groups := startDurable(t, 0)
-	p := d.follow(groups[0])
-	d.repo.awaitBase(2)
-	flags := []string{"--target", groups[1].Nodes[0].Addr, "--on-conflict", "keep"}
-	stopWriting := d.trackedWriter.write()
-	d.awaitStored(groups...)
-	stopWriting()
-	for _, g := range groups {
-		flags = append(flags, "--before", positionIn(g.Must(t, "INFO", "replication")).String())
-	}
-	for _, g := range groups {
-		g.Must(t, "FLUSHALL")
-		d.repo.awaitStored(positionIn(g.Must(t, "INFO", "replication")))
-	}
-	d.repo.must("restore", flags...)
-	d.checkServed(d.Cluster)
-	d.checkLatest(p)
+	tooltest.Simulate(t, func(t *testing.T) {
+		d, groups := startDurable(t, 0)
+		p := d.follow(groups[0])
+		d.repo.awaitBase(2)
+		flags := []string{"--target", groups[1].Nodes[0].Addr, "--on-conflict", "keep"}
+		stopWriting := d.trackedWriter.write()
+		d.awaitStored(groups...)
+		stopWriting()
+		for _, g := range groups {
+			flags = append(flags, "--before", positionIn(g.Must(t, "INFO", "replication")).String())
+		}
+		for _, g := range groups {
+			g.Must(t, "FLUSHALL")
+			d.repo.awaitStored(positionIn(g.Must(t, "INFO", "replication")))
+		}
+		d.repo.must("restore", flags...)
+		d.checkServed(d.Cluster)
+		d.checkLatest(p)
+	})
 }
 
 // A node that answers as a Sentinel names only the leader of its own shard.
 func TestSentinelAddressOfDurableCluster(t *testing.T) {
 	t.Parallel()
-	g := grouptest.StartCluster(t, 1, grouptest.Options{}).Shards[0]
-	r := inDirectory(t)
-	out, err := r.once("run", "sentinel://"+g.Nodes[0].Addr+"/"+g.Name(), "--spool", t.TempDir())
-	if err == nil || !strings.Contains(string(out), "durable cluster") || r.list().Ranges != nil {
-		t.Errorf("got %v: %s", err, out)
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		g := grouptest.StartCluster(t, 1, tooltest.GroupOptions(t, grouptest.Options{})).Shards[0]
+		r := inDirectory(t)
+		out, err := r.once("run", "sentinel://"+g.Nodes[0].Addr+"/"+g.Name(), "--spool", t.TempDir())
+		if err == nil || !strings.Contains(string(out), "durable cluster") || r.list().Ranges != nil {
+			t.Errorf("got %v: %s", err, out)
+		}
+	})
 }
 
 // A shard is recovered from one node. The program follows its new timeline, but cannot know that this has all writes.
 func TestRecoveredShard(t *testing.T) {
 	t.Parallel()
-	d, groups := startDurable(t, 0)
-	p := d.follow(groups[0])
-	d.repo.awaitBase(2)
-	g := groups[0]
-	survivor := g.Others(g.AwaitHealthy(t))[0]
-	old := positionIn(g.Must(t, "INFO", "replication")).id
-	for _, n := range g.Others(survivor) {
-		n.Wipe(t)
-	}
-	g.Recover(t, survivor)
-	_, err := g.Launch()
-	check(t, err)
-	d.AwaitSettled(t)
-	stopWriting := d.trackedWriter.write()
-	d.awaitStored(groups...)
-	stopWriting()
-	wantRefusalWith(t, d.viewer.restore(d.repo), old)
-	d.repo.must("retire", "--timeline", old)
-	d.checkLatest(p)
+	tooltest.Simulate(t, func(t *testing.T) {
+		d, groups := startDurable(t, 0)
+		p := d.follow(groups[0])
+		d.repo.awaitBase(2)
+		g := groups[0]
+		survivor := g.Others(g.AwaitHealthy(t))[0]
+		old := positionIn(g.Must(t, "INFO", "replication")).id
+		for _, n := range g.Others(survivor) {
+			n.Wipe(t)
+		}
+		g.Recover(t, survivor)
+		_, err := g.Launch()
+		check(t, err)
+		d.AwaitSettled(t)
+		stopWriting := d.trackedWriter.write()
+		d.awaitStored(groups...)
+		stopWriting()
+		wantRefusalWith(t, d.viewer.restore(d.repo), old)
+		d.repo.must("retire", "--timeline", old)
+		d.checkLatest(p)
+	})
 }
 
 // The runbook for a shard that has lost all its disks. Clients keep writing to the other shard, and try the new one.
 func TestLostShard(t *testing.T) {
 	t.Parallel()
-	d, groups := startDurable(t, 0)
-	lost, other := groups[0], groups[1]
-	p := d.follow(lost)
-	stopWriting := d.trackedWriter.write()
-	d.awaitStored(groups...)
-	stopWriting() // the backup is asynchronous, so the last writes could be lost
-	before := positionIn(lost.Must(t, "INFO", "replication"))
-	d.repo.awaitStored(before)
-	for _, n := range lost.Nodes {
-		n.Wipe(t)
-	}
-	stopWriting = d.trackedWriter.write()
-	d.trackedWriter.awaitWrites()
-	other.Must(t, "SET", "{"+crc.SlotTag(half)+"}deleted", "1")
-	d.repo.awaitStored(positionIn(other.Must(t, "INFO", "replication")))
+	tooltest.Simulate(t, func(t *testing.T) {
+		d, groups := startDurable(t, 0)
+		lost, other := groups[0], groups[1]
+		p := d.follow(lost)
+		stopWriting := d.trackedWriter.write()
+		d.awaitStored(groups...)
+		stopWriting() // the backup is asynchronous, so the last writes could be lost
+		before := positionIn(lost.Must(t, "INFO", "replication"))
+		d.repo.awaitStored(before)
+		for _, n := range lost.Nodes {
+			n.Wipe(t)
+		}
+		stopWriting = d.trackedWriter.write()
+		d.trackedWriter.awaitWrites()
+		other.Must(t, "SET", "{"+crc.SlotTag(half)+"}deleted", "1")
+		d.repo.awaitStored(positionIn(other.Must(t, "INFO", "replication")))
 
-	_, err := lost.Launch()
-	check(t, err)
-	oracle.Eventually(t, "the replacement", func() bool {
-		leader := lost.AwaitLeader(t)
-		leader.Do(append(other.Nodes[0].MeetCommand(), "REPLACE")...) // refused until the shard is known to be down
-		return leader.Info("raft_shard_state") == "active"
+		_, err := lost.Launch()
+		check(t, err)
+		tooltest.Eventually(t, "the replacement", func() bool {
+			leader := lost.AwaitLeader(t)
+			leader.Do(append(other.Nodes[0].MeetCommand(), "REPLACE")...) // refused until the shard is known to be down
+			return leader.Info("raft_shard_state") == "active"
+		})
+		status, err := lost.AwaitLeader(t).Status()
+		check(t, err)
+		missed := regexp.MustCompile(`slots (\S+) may have lost keys`).FindStringSubmatch(status.Problem)[1]
+		d.awaitStored(groups...)
+		flags := []string{"--target", other.Nodes[0].Addr, "--slots", missed, "--json"}
+		_, err = d.repo.do("restore", flags...)
+		wantRefusalWith(t, err, before.id)
+		p.kill() // so that the deletion is not in the backup
+		other.Must(t, "DEL", "{"+crc.SlotTag(half)+"}deleted")
+		var result struct{ Keys int }
+		check(t, json.Unmarshal(d.repo.must("restore", append(flags, "--timeline", before.id)...), &result))
+		p.start()
+		lost.Must(t, "RAFT", "ACCEPT-LOSS")
+		d.repo.must("retire", "--timeline", before.id)
+		stopWriting()
+
+		if keys, _ := lost.Must(t, "DBSIZE").Int(); int(keys) != result.Keys {
+			t.Errorf("restored %d keys to a shard with %d", result.Keys, keys)
+		}
+		d.checkServed(d.Cluster)
+		d.checkLatest(p)
 	})
-	status, err := lost.AwaitLeader(t).Status()
-	check(t, err)
-	missed := regexp.MustCompile(`slots (\S+) may have lost keys`).FindStringSubmatch(status.Problem)[1]
-	d.awaitStored(groups...)
-	flags := []string{"--target", other.Nodes[0].Addr, "--slots", missed, "--json"}
-	_, err = d.repo.do("restore", flags...)
-	wantRefusalWith(t, err, before.id)
-	p.kill() // so that the deletion is not in the backup
-	other.Must(t, "DEL", "{"+crc.SlotTag(half)+"}deleted")
-	var result struct{ Keys int }
-	check(t, json.Unmarshal(d.repo.must("restore", append(flags, "--timeline", before.id)...), &result))
-	p.start()
-	lost.Must(t, "RAFT", "ACCEPT-LOSS")
-	d.repo.must("retire", "--timeline", before.id)
-	stopWriting()
-
-	if keys, _ := lost.Must(t, "DBSIZE").Int(); int(keys) != result.Keys {
-		t.Errorf("restored %d keys to a shard with %d", result.Keys, keys)
-	}
-	d.checkServed(d.Cluster)
-	d.checkLatest(p)
 }
 
 // --slots also selects from a source that is not a cluster.
 func TestSlotsOfSingleServer(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, "main"), newViewer(t, oracle.Ours(t))
-	key := func(slot int) string { return "{" + crc.SlotTag(slot) + "}" }
-	s.log("main", 1, "MSET "+key(0)+" 1 "+key(101)+" 1 "+key(200)+" 1")
-	check(t, v.restore(s.repository, "--slots", "0-100,200"))
-	v.wantCounters(t, counters{key(0): 1, key(200): 1})
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newScript(t, "main"), newViewer(t, tooltest.Ours(t))
+		key := func(slot int) string { return "{" + crc.SlotTag(slot) + "}" }
+		s.log("main", 1, "MSET "+key(0)+" 1 "+key(101)+" 1 "+key(200)+" 1")
+		check(t, v.restore(s.repository, "--slots", "0-100,200"))
+		v.wantCounters(t, counters{key(0): 1, key(200): 1})
+	})
+}
+
+// While the target of a move does not see the offer, the source has the slots, with all writes up to the offer.
+func TestUndecidedOffer(t *testing.T) {
+	t.Parallel()
+	tooltest.Simulate(t, func(t *testing.T) {
+		d := newDurable(t, grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout})
+		d.Assemble(t, d.NewGroup(t), d.NewGroup(t))
+		source, target := d.Shards[0], d.Shards[1]
+		d.trackedWriter = newTrackedWriter(t, 5000, source, target)
+		d.trackedWriter.fill()
+		p := d.follow(source)
+		stopWriting := d.trackedWriter.write()
+		d.awaitStored(source, target)
+
+		d.Block(target, source)
+		leader := source.AwaitLeader(t)
+		check(t, leader.BeginMove(target.AwaitLeader(t), 0, 999))
+		tooltest.Eventually(t, "the offer", func() bool { return leader.Info("raft_slots_offered") == "1000" })
+		d.awaitStored(source, target)
+		last := d.stored[len(d.stored)-1]
+		out := d.repo.must("restore", "--dry-run", "--json")
+		if strings.Contains(string(out), "changing their owner") {
+			t.Errorf("the offered slots come from an earlier position: %s", out)
+		}
+		d.awaitStored(source, target)
+		d.checkRestoreAt(last.to)
+		d.Heal()
+		stopWriting()
+		d.checkLatest(p)
+	})
 }

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
-	"os/exec"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -18,11 +18,13 @@ import (
 
 	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/internal/testutil/testclock"
 	format "vermilion/internal/tools/backup/repository"
 	"vermilion/internal/tools/backup/store"
 	"vermilion/internal/tools/remote"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // A feedLine is a line of log --json.
@@ -54,7 +56,6 @@ func (l feedLine) args() (args []string) {
 // A consumer keeps a copy of a source in a single server, as the guide describes.
 type consumer struct {
 	t       *testing.T
-	program string
 	repo    *repository
 	replica *viewer
 	start   []string // the options that continue the copy
@@ -64,7 +65,7 @@ type consumer struct {
 // newConsumer takes the starting copy.
 func newConsumer(r *repository) *consumer {
 	t := r.t
-	c := &consumer{t: t, program: oracle.Tool(t, "redis-backup"), repo: r, replica: newViewer(t, oracle.Ours(t))}
+	c := &consumer{t: t, repo: r, replica: newViewer(t, tooltest.Ours(t))}
 	var result struct{ Positions []string }
 	decode(t, r.must("restore", "--json", "--target", c.replica.Addr), &result)
 	c.start = []string{"--from", strings.Join(result.Positions, ",")}
@@ -74,27 +75,23 @@ func newConsumer(r *repository) *consumer {
 // consume runs the feed, and kills it when done is closed, or some lines after its first new checkpoint. The changes
 // since the last checkpoint are lost then.
 func (c *consumer) consume(client *oracle.Client, lines int, done <-chan struct{}) error {
-	cmd := exec.Command(c.program, append([]string{"log", c.repo.readFrom, "--follow", "--json"}, c.start...)...)
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	out, err := cmd.StdoutPipe()
-	if err != nil {
-		return err
-	}
-	if err := cmd.Start(); err != nil {
-		return err
-	}
-	applied := make(chan error, 1)
-	go func() { applied <- c.apply(client, out, lines) }()
-	select {
-	case err = <-applied:
-		_ = cmd.Process.Kill() // it may have exited, which the check below reports
-	case <-done:
-		_ = cmd.Process.Kill()
-		err = <-applied
-	}
-	if status := cmd.Wait(); cmd.ProcessState.Exited() {
-		return fmt.Errorf("log %q has ended with %w: %s", c.start, status, &stderr)
+	var stderr tooltest.Output
+	feed, stdout := io.Pipe()
+	args := append([]string{"log", c.repo.readFrom, "--follow", "--json"}, c.start...)
+	tool := tooltest.Command{Program: "redis-backup", Args: args, Stdout: stdout, Stderr: &stderr}.Start(c.t)
+	go func() {
+		select {
+		case <-done:
+			tool.Kill()
+		case <-tool.Ended():
+		}
+		stdout.Close()
+	}()
+	err := c.apply(client, feed, lines)
+	tool.Signal(os.Kill)
+	feed.Close()
+	if status := tool.Kill(); status != tooltest.Killed {
+		return fmt.Errorf("log %q has ended with status %d: %s", c.start, status, &stderr)
 	}
 	return err
 }
@@ -157,14 +154,14 @@ func (c *consumer) run(kills int) {
 // awaitCopyOf waits until the copy has the digest of what the masters have together.
 func (c *consumer) awaitCopyOf(masters ...*oracle.Client) {
 	t := c.t
-	whole := newViewer(t, oracle.Ours(t))
+	whole := newViewer(t, tooltest.Ours(t))
 	for _, master := range masters {
 		for _, key := range master.Must(t, "KEYS", "*").Elems {
 			whole.c.Must(t, "RESTORE", string(key.Text), "0", string(master.Must(t, "DUMP", string(key.Text)).Text))
 		}
 	}
 	want := whole.c.Must(t, "DEBUG", "DIGEST").String()
-	oracle.Eventually(t, "that the copy has the digest of the source", func() bool {
+	tooltest.Eventually(t, "that the copy has the digest of the source", func() bool {
 		return t.Failed() || c.replica.c.Must(t, "DEBUG", "DIGEST").String() == want
 	})
 	t.Logf("%d kills, %s keys", c.kills.Load(), whole.c.Must(t, "DBSIZE"))
@@ -174,10 +171,11 @@ func (c *consumer) awaitCopyOf(masters ...*oracle.Client) {
 // of order differs for good, unless its key is deleted. Half of them go to the account in hot.
 func writeInOrder(t *testing.T, nodes []string, hot *atomic.Int64) (stop func()) {
 	rng := rand.New(rand.NewPCG(campaign.Seed(t), 2))
+	cluster := anyServer(t)
 	conns, owners := map[string]*remote.Conn{}, map[int]string{}
 	send := func(host string, commands [][]string) (redirection []string, err error) {
 		if conns[host] == nil {
-			if conns[host], err = new(remote.Server).Dial(host); err != nil {
+			if conns[host], err = cluster.Dial(host); err != nil {
 				return nil, err
 			}
 		}
@@ -228,7 +226,8 @@ func writeInOrder(t *testing.T, nodes []string, hot *atomic.Int64) (stop func())
 			case 1:
 				write(account, []string{"APPEND", tag + "deleted", text})
 			case 2:
-				write(account, inTransaction([]string{"APPEND", tag + "a", text}, []string{"APPEND", tag + "b", text})...)
+				both := inTransaction([]string{"APPEND", tag + "a", text}, []string{"APPEND", tag + "b", text})
+				write(account, both...)
 			default:
 				write(account, []string{"APPEND", tag + "a", text})
 			}
@@ -251,89 +250,88 @@ func writeInOrder(t *testing.T, nodes []string, hot *atomic.Int64) (stop func())
 // migration, also those that the backup has only caught up with.
 func TestFeedOfCluster(t *testing.T) {
 	t.Parallel()
-	c := startCluster(t)
-	p := c.repo.follow(c.masters[0].Addr, "--merge-interval", "2s", "--upload-interval", "200ms")
-	var addresses []string
-	for _, s := range c.nodes() {
-		addresses = append(addresses, s.Addr)
-	}
-	c.repo.awaitBase(len(c.masters))
-	var hot atomic.Int64
-	stopWriting := writeInOrder(t, addresses, &hot)
-	for _, master := range c.masters {
-		c.repo.awaitStored(positionOf(t, master.Client(t)))
-	}
-	consumer, kills := newConsumer(c.repo), campaign.Size(t, 100)
-	consumer.run(kills)
-	onHotSlot := func(migrate func()) func() {
-		return func() {
-			seed := c.rng.Uint64() // so that migrate chooses the same account
-			hot.Store(int64(rand.New(rand.NewPCG(seed, 0)).IntN(accounts)))
-			c.rng = rand.New(rand.NewPCG(seed, 0))
-			migrate()
+	tooltest.Simulate(t, func(t *testing.T) {
+		c := startCluster(t)
+		p := c.repo.follow(c.masters[0].Addr, "--merge-interval", "2s", "--upload-interval", "200ms")
+		var addresses []string
+		for _, s := range c.nodes() {
+			addresses = append(addresses, s.Addr)
 		}
-	}
-	atomically := onHotSlot(c.migrateAtomically)
-	byKey := onHotSlot(func() { c.migrateKeys(func() { time.Sleep(100 * time.Millisecond) }) })
-	unobserved := func() {
-		p.kill()
-		atomically()
-		byKey()
-		p.start()
+		c.repo.awaitBase(len(c.masters))
+		var hot atomic.Int64
+		stopWriting := writeInOrder(t, addresses, &hot)
 		for _, master := range c.masters {
 			c.repo.awaitStored(positionOf(t, master.Client(t)))
 		}
-	}
-	for round := 0; !t.Failed() && (round == 0 || consumer.kills.Load() < int64(kills)); round++ {
-		for _, event := range []func(){atomically, byKey, c.failOver, byKey, atomically, unobserved} {
-			event()
+		consumer, kills := newConsumer(c.repo), campaign.Size(t, 100)
+		consumer.run(kills)
+		onHotSlot := func(migrate func()) func() {
+			return func() {
+				seed := c.rng.Uint64() // so that migrate chooses the same account
+				hot.Store(int64(rand.New(rand.NewPCG(seed, 0)).IntN(accounts)))
+				c.rng = rand.New(rand.NewPCG(seed, 0))
+				migrate()
+			}
 		}
-	}
-	stopWriting()
-	consumer.awaitCopyOf(c.masters[0].Client(t), c.masters[1].Client(t))
+		atomically := onHotSlot(c.migrateAtomically)
+		byKey := onHotSlot(func() { c.migrateKeys(func() { time.Sleep(100 * time.Millisecond) }) })
+		unobserved := func() {
+			p.kill()
+			atomically()
+			byKey()
+			p.start()
+			for _, master := range c.masters {
+				c.repo.awaitStored(positionOf(t, master.Client(t)))
+			}
+		}
+		for round := 0; !t.Failed() && (round == 0 || consumer.kills.Load() < int64(kills)); round++ {
+			for _, event := range []func(){atomically, byKey, c.failOver, byKey, atomically, unobserved} {
+				event()
+			}
+		}
+		stopWriting()
+		consumer.awaitCopyOf(c.masters[0].Client(t), c.masters[1].Client(t))
+	})
 }
 
 // The same holds for a durable cluster whose leaders are killed, and which a shard joins.
 func TestFeedOfDurableCluster(t *testing.T) {
 	t.Parallel()
-	d := newDurable(t, grouptest.Options{ElectionTimeout: 500 * time.Millisecond})
-	groups := []*grouptest.Group{d.NewGroup(t), d.NewGroup(t), d.NewGroup(t)}
-	d.Assemble(t, groups[:2]...)
-	d.trackedWriter = newTrackedWriter(t, 200, groups...)
-	d.trackedWriter.fill()
-	d.repo.follow(groups[0].Nodes[0].Addr, "--upload-interval", "200ms")
-	d.repo.awaitBase(2)
-	stopWriting := writeInOrder(t, d.trackedWriter.nodes, new(atomic.Int64))
-	awaitStored := func(groups ...*grouptest.Group) {
-		for _, g := range groups {
-			d.repo.awaitStored(positionIn(g.Must(t, "INFO", "replication")))
+	tooltest.Simulate(t, func(t *testing.T) {
+		d := newDurable(t, grouptest.Options{ElectionTimeout: 500 * time.Millisecond})
+		groups := []*grouptest.Group{d.NewGroup(t), d.NewGroup(t), d.NewGroup(t)}
+		d.Assemble(t, groups[:2]...)
+		d.trackedWriter = newTrackedWriter(t, 200, groups...)
+		d.trackedWriter.fill()
+		d.repo.follow(groups[0].Nodes[0].Addr, "--upload-interval", "200ms")
+		d.repo.awaitBase(2)
+		stopWriting := writeInOrder(t, d.trackedWriter.nodes, new(atomic.Int64))
+		awaitStored := func(groups ...*grouptest.Group) {
+			for _, g := range groups {
+				d.repo.awaitStored(positionIn(g.Must(t, "INFO", "replication")))
+			}
 		}
-	}
-	awaitStored(d.Shards...)
-	consumer, kills := newConsumer(d.repo), campaign.Size(t, 100)
-	consumer.run(kills)
-	d.Join(t, groups[2])
-	awaitStored(groups[2])
-	for i := 0; !t.Failed() && (i < 2 || consumer.kills.Load() < int64(kills)); i++ {
-		d.Move(t, groups[(i+2)%3], 0, 999)
-		failOver(t, groups[i%3])
-	}
-	stopWriting()
-	d.AwaitSettled(t)
-	var copies []*oracle.Client // replicas have no leadership to lose meanwhile
-	for _, g := range groups {
-		replica := serve(t, oracle.Ours(t), "--replicaof", "127.0.0.1 "+g.AwaitLeader(t).Port).Client(t)
-		oracle.Eventually(t, "a replica", func() bool { return replica.Info(t, "master_link_status") == "up" })
-		copies = append(copies, replica)
-	}
-	consumer.awaitCopyOf(copies...)
+		awaitStored(d.Shards...)
+		consumer, kills := newConsumer(d.repo), campaign.Size(t, 100)
+		consumer.run(kills)
+		d.Join(t, groups[2])
+		awaitStored(groups[2])
+		for i := 0; !t.Failed() && (i < 2 || consumer.kills.Load() < int64(kills)); i++ {
+			d.Move(t, groups[(i+2)%3], 0, 999)
+			failOver(t, groups[i%3])
+		}
+		stopWriting()
+		d.AwaitSettled(t)
+		consumer.awaitCopyOf(copiesOf(t, groups)...)
+	})
 }
 
 // The stream of Redis does not tell a migration from the writes of clients.
 func TestFeedRefusesClusterWithoutNotes(t *testing.T) {
+	testclock.Real(t)
 	t.Parallel()
 	r, m := inDirectory(t), startMember(t, oracle.Named(t, oracletest.Redis88))
-	oracletest.FormCluster(t, []string{m.Addr}, nil)
+	tooltest.FormCluster(t, []string{m.Addr}, nil)
 	r.follow(m.Addr)
 	r.awaitBase(1)
 	start := positionOf(t, m.c)
@@ -346,44 +344,46 @@ func TestFeedRefusesClusterWithoutNotes(t *testing.T) {
 // Binary keys and values are printed exactly. Messages are neither printed nor stored, and change no position.
 func TestLogHasBytesButNoMessages(t *testing.T) {
 	t.Parallel()
-	r, source := inDirectory(t), serve(t, oracle.Ours(t))
-	c := source.Client(t)
-	p := r.follow(source.Addr)
-	r.awaitBase(1)
-	writes := [][]string{{"SET", "k\xfe", "\x80\"\\\n\u2028"}, {"SET", "k\xff", "é\"\\\n\x00\u2028"}}
-	c.Must(t, writes[0]...)
-	c.Must(t, "PUBLISH", "private channel", strings.Repeat("private", 100_000))
-	p.stop()
-	p.start() // it compares the end of the log with the source's stream
-	_, err := pipeline(c, inTransaction([]string{"SPUBLISH", "private", "private"}, writes[1])...)
-	check(t, err)
-	end := positionOf(t, c)
-	r.awaitStored(end)
-	p.stop()
+	tooltest.Simulate(t, func(t *testing.T) {
+		r, source := inDirectory(t), serve(t, tooltest.Ours(t))
+		c := source.Client(t)
+		p := r.follow(source.Addr)
+		r.awaitBase(1)
+		writes := [][]string{{"SET", "k\xfe", "\x80\"\\\n\u2028"}, {"SET", "k\xff", "é\"\\\n\x00\u2028"}}
+		c.Must(t, writes[0]...)
+		c.Must(t, "PUBLISH", "private channel", strings.Repeat("private", 100_000))
+		p.stop()
+		p.start() // it compares the end of the log with the source's stream
+		_, err := pipeline(c, inTransaction([]string{"SPUBLISH", "private", "private"}, writes[1])...)
+		check(t, err)
+		end := positionOf(t, c)
+		r.awaitStored(end)
+		p.stop()
 
-	var got [][]string
-	for text := range bytes.Lines(r.must("log", "--json")) {
-		var line feedLine
-		decode(t, text, &line)
-		got = append(got, line.args())
-	}
-	if !slices.EqualFunc(got, writes, slices.Equal) {
-		t.Errorf("got %.40q, want %q", got, writes)
-	}
-	repo, err := format.Open(store.NewDir(r.dir))
-	check(t, err)
-	catalog, err := repo.Catalog(t.Context())
-	check(t, err)
-	ranges := catalog.Ranges()
-	log, err := catalog.OpenLog(t.Context(), end.id, ranges[0].Start, end.offset)
-	check(t, err)
-	stored, err := io.ReadAll(log)
-	if err != nil || len(ranges) != 1 || bytes.Contains(stored, []byte("private")) {
-		t.Errorf("got %d ranges, %v, and the log %.200q", len(ranges), err, stored)
-	}
-	v := newViewer(t, oracle.Ours(t))
-	check(t, v.restore(r, "--before", end.String()))
-	if v.c.Digest(t) != c.Digest(t) {
-		t.Error("the restore differs from the source")
-	}
+		var got [][]string
+		for text := range bytes.Lines(r.must("log", "--json")) {
+			var line feedLine
+			decode(t, text, &line)
+			got = append(got, line.args())
+		}
+		if !slices.EqualFunc(got, writes, slices.Equal) {
+			t.Errorf("got %.40q, want %q", got, writes)
+		}
+		repo, err := format.Open(store.NewDir(r.dir))
+		check(t, err)
+		catalog, err := repo.Catalog(t.Context())
+		check(t, err)
+		ranges := catalog.Ranges()
+		log, err := catalog.OpenLog(t.Context(), end.id, ranges[0].Start, end.offset)
+		check(t, err)
+		stored, err := io.ReadAll(log)
+		if err != nil || len(ranges) != 1 || bytes.Contains(stored, []byte("private")) {
+			t.Errorf("got %d ranges, %v, and the log %.200q", len(ranges), err, stored)
+		}
+		v := newViewer(t, tooltest.Ours(t))
+		check(t, v.restore(r, "--before", end.String()))
+		if v.c.Digest(t) != c.Digest(t) {
+			t.Error("the restore differs from the source")
+		}
+	})
 }

@@ -3,14 +3,13 @@ package backup
 import (
 	"bytes"
 	"math/rand/v2"
-	"os"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"vermilion/internal/testutil/campaign"
 	format "vermilion/internal/tools/backup/repository"
-	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // encrypt makes the script encrypt its further objects. The stored configuration goes on saying that there is no
@@ -31,23 +30,25 @@ func (s *script) wantFailure(text, subcommand string, flags ...string) {
 // The public key is enough to forge an encrypted segment. It must not be able to send the decrypted data anywhere.
 func TestForgedSegmentOnlyChangesData(t *testing.T) {
 	t.Parallel()
-	thief := serve(t, oracle.Ours(t))
-	migrate := "MIGRATE " + strings.Replace(thief.Addr, ":", " ", 1) + " secret 0 5000 COPY"
-	for _, commands := range [][]string{
-		{migrate},
-		{"MULTI", migrate, "EXEC"},
-		{"EVAL redis.pcall(unpack(ARGV)) 0 " + migrate},
-		{"CLUSTER MEET 127.0.0.1 1"},
-	} {
-		s := newScript(t)
-		s.encrypt()
-		s.base(format.Single, 0, "secret")
-		s.log(format.Single, 1, commands...)
-		s.wantFailure("cannot be replayed", "verify")
-		if thief.Client(t).Must(t, "RANDOMKEY").Text != nil {
-			t.Fatalf("%q has sent the key away", commands)
+	tooltest.Simulate(t, func(t *testing.T) {
+		thief := serve(t, tooltest.Ours(t))
+		migrate := "MIGRATE " + thief.HostPort() + " secret 0 5000 COPY"
+		for _, commands := range [][]string{
+			{migrate},
+			{"MULTI", migrate, "EXEC"},
+			{"EVAL redis.pcall(unpack(ARGV)) 0 " + migrate},
+			{"CLUSTER MEET 127.0.0.1 1"},
+		} {
+			s := newScript(t)
+			s.encrypt()
+			s.base(format.Single, 0, "secret")
+			s.log(format.Single, 1, commands...)
+			s.wantFailure("cannot be replayed", "verify")
+			if thief.Client(t).Must(t, "RANDOMKEY").Text != nil {
+				t.Fatalf("%q has sent the key away", commands)
+			}
 		}
-	}
+	})
 }
 
 func TestPlainObjectInEncryptedRepository(t *testing.T) {
@@ -56,7 +57,7 @@ func TestPlainObjectInEncryptedRepository(t *testing.T) {
 		"segment": func(s *script) { s.log(format.Single, 2, "SET forged 1") },
 		"base":    func(s *script) { s.base(format.Single, 2, "forged") },
 	} {
-		t.Run(name, func(t *testing.T) {
+		tooltest.Case(t, name, func(t *testing.T) {
 			s := newScript(t)
 			s.encrypt()
 			s.base(format.Single, 0, "secret")
@@ -76,35 +77,38 @@ func TestPlainObjectInEncryptedRepository(t *testing.T) {
 // Only what was stored before the first encrypted base needs the option.
 func TestEncryptionTurnedOnLater(t *testing.T) {
 	t.Parallel()
-	s := newScript(t, format.Single)
-	s.log(format.Single, 1, "SET a 1")
-	s.encrypt()
-	s.log(format.Single, 2, "SET b 1")
-	s.log(format.Single, 4, "SET c 1")
-	s.base(format.Single, 4, "a", "b", "c")
-	s.log(format.Single, 5, "SET d 1")
-	s.must("restore", "--dry-run")
-	s.must("verify", "--latest")
-	for subcommand, flags := range map[string][]string{
-		"restore": append(timeFlag(s.at(3)), "--dry-run"), "verify": nil, "log": nil,
-	} {
-		s.wantFailure("--allow-unencrypted", subcommand, flags...)
-		s.must(subcommand, append(flags, "--allow-unencrypted")...)
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		s := newScript(t, format.Single)
+		s.log(format.Single, 1, "SET a 1")
+		s.encrypt()
+		s.log(format.Single, 2, "SET b 1")
+		s.log(format.Single, 4, "SET c 1")
+		s.base(format.Single, 4, "a", "b", "c")
+		s.log(format.Single, 5, "SET d 1")
+		s.must("restore", "--dry-run")
+		s.must("verify", "--latest")
+		for subcommand, flags := range map[string][]string{
+			"restore": append(timeFlag(s.at(3)), "--dry-run"), "verify": nil, "log": nil,
+		} {
+			s.wantFailure("--allow-unencrypted", subcommand, flags...)
+			s.must(subcommand, append(flags, "--allow-unencrypted")...)
+		}
+	})
 }
 
-// The checksums of the repository are right, but the snapshot in it is damaged.
+// The checksums of the repository are right, but the snapshot in it is damaged. That may make the temporary server
+// crash or ask for any amount of memory, so it must be a process.
 func TestMutatedBase(t *testing.T) {
 	t.Parallel()
-	c := serve(t, oracle.Ours(t), "--rdbcompression", "no", "--rdbchecksum", "no").Client(t)
+	source := serve(t, tooltest.Ours(t), "--rdbcompression", "no", "--rdbchecksum", "no")
+	c := source.Client(t)
 	for _, line := range []string{
 		"RPUSH l a b", "HSET h a 1 b 2", "ZADD z 1 a 2 b", "SADD i 1 2", "SADD s a b", "XADD x 1-1 a b",
-		"XGROUP CREATE x g 0", "HSETEX e EX 1000 FIELDS 1 a 1", "JSON.SET j $ [1]", "BF.ADD b a", "SAVE",
+		"XGROUP CREATE x g 0", "HSETEX e EX 1000 FIELDS 1 a 1", "JSON.SET j $ [1]", "BF.ADD b a",
 	} {
 		c.Must(t, strings.Fields(line)...)
 	}
-	file, err := os.ReadFile(filepath.Join(string(c.Must(t, "CONFIG", "GET", "dir").Elems[1].Text), "dump.rdb"))
-	check(t, err)
+	file := source.Save()
 	for seed := range campaign.Seeds(t, 60) {
 		rng, data := rand.New(rand.NewPCG(seed, 0)), bytes.Clone(file)
 		data[rng.IntN(len(data))] = byte(rng.IntN(256))
@@ -124,10 +128,12 @@ func TestMutatedBase(t *testing.T) {
 // The planner of a cluster's restore looks at the first argument of these commands.
 func TestCommandWithoutArguments(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"restore", "cluster"} {
-		s := newScript(t, format.Single)
-		s.log(format.Single, 1, name)
-		s.wantFailure("has no arguments", "log")
-		s.wantFailure("cannot be replayed", "verify")
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		for _, name := range []string{"restore", "cluster"} {
+			s := newScript(t, format.Single)
+			s.log(format.Single, 1, name)
+			s.wantFailure("has no arguments", "log")
+			s.wantFailure("cannot be replayed", "verify")
+		}
+	})
 }

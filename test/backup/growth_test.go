@@ -10,53 +10,56 @@ import (
 	format "vermilion/internal/tools/backup/repository"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // Slots reach a new shard before and after its first base, and the only sample before the second move is older than
 // that base. Each time is offered, and has each key once.
 func TestSlotsMoveBeforeFirstBase(t *testing.T) {
 	t.Parallel()
-	d := newDurable(t, grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout})
-	first, second := d.NewGroup(t), d.NewGroup(t)
-	d.Assemble(t, first)
-	d.trackedWriter = newTrackedWriter(t, 2000, first, second)
-	d.trackedWriter.fill()
-	p := d.follow(first)
-	stopWriting := d.trackedWriter.write()
-	d.awaitStored(first)
-	_, err := second.Launch()
-	check(t, err)
-	for _, g := range []*grouptest.Group{first, second} {
-		g.Must(t, "CONFIG", "SET", "repl-diskless-sync-delay", "3600")
-	}
-	d.Join(t, second)
-	p.awaitLog("taking a base", 2)
-	d.Move(t, second, 0, 999)
-	awaitSample(t, second)
-	first.Must(t, "ACL", "SETUSER", "backup", "-cluster|nodes") // so that no sample follows
-	d.trackedWriter.awaitWrites()
-	times := []time.Time{time.Now()}
-	second.Must(t, "CONFIG", "SET", "repl-diskless-sync-delay", "0")
-	d.repo.awaitBase(2)
-	times = append(times, time.Now())
-	d.Move(t, second, 1000, 1999)
-	times = append(times, time.Now())
-	first.Must(t, "ACL", "SETUSER", "backup", "+cluster|nodes")
-	awaitSample(t, second)
-	d.awaitStored(first, second)
-	stopWriting()
+	tooltest.Simulate(t, func(t *testing.T) {
+		d := newDurable(t, grouptest.Options{ElectionTimeout: grouptest.SteadyTimeout})
+		first, second := d.NewGroup(t), d.NewGroup(t)
+		d.Assemble(t, first)
+		d.trackedWriter = newTrackedWriter(t, 2000, first, second)
+		d.trackedWriter.fill()
+		p := d.follow(first)
+		stopWriting := d.trackedWriter.write()
+		d.awaitStored(first)
+		_, err := second.Launch()
+		check(t, err)
+		for _, g := range []*grouptest.Group{first, second} {
+			g.Must(t, "CONFIG", "SET", "repl-diskless-sync-delay", "3600")
+		}
+		d.Join(t, second)
+		p.awaitLog("taking a base", 2)
+		d.Move(t, second, 0, 999)
+		awaitSample(t, second)
+		first.Must(t, "ACL", "SETUSER", "backup", "-cluster|nodes") // so that no sample follows
+		d.trackedWriter.awaitWrites()
+		times := []time.Time{time.Now()}
+		second.Must(t, "CONFIG", "SET", "repl-diskless-sync-delay", "0")
+		d.repo.awaitBase(2)
+		times = append(times, time.Now())
+		d.Move(t, second, 1000, 1999)
+		times = append(times, time.Now())
+		first.Must(t, "ACL", "SETUSER", "backup", "+cluster|nodes")
+		awaitSample(t, second)
+		d.awaitStored(first, second)
+		stopWriting()
 
-	d.checkLatest(p)
-	d.wantNoGap(2)
-	for _, at := range times {
-		d.checkRestoreAt(at)
-	}
+		d.checkLatest(p)
+		d.wantNoGap(2)
+		for _, at := range times {
+			d.checkRestoreAt(at)
+		}
+	})
 }
 
 // awaitSample waits until the program has asked a shard for its slots.
 func awaitSample(t *testing.T, g *grouptest.Group) {
 	g.Must(t, "CONFIG", "RESETSTAT")
-	oracle.Eventually(t, "that the program asks", func() bool {
+	tooltest.Eventually(t, "that the program asks", func() bool {
 		return regexp.MustCompile(`nodes:calls=([6-9]|\d\d)`).Match(g.Must(t, "INFO", "commandstats").Text)
 	})
 }
@@ -111,8 +114,8 @@ func TestSamplePrecedesFirstBase(t *testing.T) {
 		"it returns in Valkey":   {"PING", "CLUSTER SYNCSLOTS FINISH STATE success NAME j", 0, 0, 7, 7},
 		"the log has no arrival": {"INCR " + lateKey, "PING", 0, 1, 1, 7},
 	} {
-		t.Run(name, func(t *testing.T) {
-			s, v := newGrowthScript(t), newViewer(t, oracle.Ours(t))
+		tooltest.Case(t, name, func(t *testing.T) {
+			s, v := newGrowthScript(t), newViewer(t, tooltest.Ours(t))
 			s.baseAfterSample(earlyKey, lateKey)
 			s.log("b", 20, c.before)
 			s.logUntilSample("b", 40, c.after, c.first, c.last)
@@ -131,45 +134,51 @@ func TestSamplePrecedesFirstBase(t *testing.T) {
 // list names the first base of an added shard, and does not suggest a partial restore just because one log ends first.
 func TestListOfGrownCluster(t *testing.T) {
 	t.Parallel()
-	s := newGrowthScript(t)
-	s.baseAfterSample(earlyKey, lateKey)
-	s.logUntilSample("b", 59, "PING", 0, 1)
-	out := s.must("list")
-	want := regexp.MustCompile(`The last 1s, .*\nShard \S+ is recorded from .*\n\d+ objects`)
-	if !want.Match(out) || strings.Contains(string(out), "--allow-partial") {
-		t.Errorf("list prints:\n%s", out)
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		s := newGrowthScript(t)
+		s.baseAfterSample(earlyKey, lateKey)
+		s.logUntilSample("b", 59, "PING", 0, 1)
+		out := s.must("list")
+		want := regexp.MustCompile(`The last 1s, .*\nShard \S+ is recorded from .*\n\d+ objects`)
+		if !want.Match(out) || strings.Contains(string(out), "--allow-partial") {
+			t.Errorf("list prints:\n%s", out)
+		}
+	})
 }
 
 // The log of the old owner is recent, but that does not make the slots recent that it has given to an unrecorded shard.
 func TestSlotsAtUnrecordedShard(t *testing.T) {
 	t.Parallel()
-	const want = "the slots [0-1] are recorded only up to"
-	s := newGrowthScript(t)
-	s.log("a", 3600)
-	if out := s.must("list"); !strings.Contains(string(out), want) {
-		t.Errorf("list prints:\n%s", out)
-	}
-	for maxAge, isTooOld := range map[string]bool{"30m": true, "1d": false} {
-		out, err := s.do("verify", "--json", "--max-age", maxAge)
-		if isRefusal(err) != isTooOld || !strings.Contains(string(out), want) {
-			t.Errorf("verify --max-age %s: %v\n%s", maxAge, err, out)
+	tooltest.Simulate(t, func(t *testing.T) {
+		const want = "the slots [0-1] are recorded only up to"
+		s := newGrowthScript(t)
+		s.log("a", 3600)
+		if out := s.must("list"); !strings.Contains(string(out), want) {
+			t.Errorf("list prints:\n%s", out)
 		}
-	}
+		for maxAge, isTooOld := range map[string]bool{"30m": true, "1d": false} {
+			out, err := s.do("verify", "--json", "--max-age", maxAge)
+			if isRefusal(err) != isTooOld || !strings.Contains(string(out), want) {
+				t.Errorf("verify --max-age %s: %v\n%s", maxAge, err, out)
+			}
+		}
+	})
 }
 
 // After a gap, the old owner's state is not the last recorded one. The restore is refused, and list says so.
 func TestSampleInGap(t *testing.T) {
 	t.Parallel()
-	s, v := newGrowthScript(t), newViewer(t, oracle.Ours(t))
-	s.base("b", 6, earlyKey)
-	s.sample("b", 2, 0, 0)
-	s.baseAfterSample()
-	s.logUntilSample("b", 40, "REPLCONF capa vermilion:slots-imported:0", 0, 0)
-	wantRefusalWith(t, v.restore(s.repository, timeFlag(s.at(30))...), "cannot be restored")
-	if l := s.list(); l.offers(s.at(30)) {
-		t.Errorf("the time is offered: %+v", l)
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newGrowthScript(t), newViewer(t, tooltest.Ours(t))
+		s.base("b", 6, earlyKey)
+		s.sample("b", 2, 0, 0)
+		s.baseAfterSample()
+		s.logUntilSample("b", 40, "REPLCONF capa vermilion:slots-imported:0", 0, 0)
+		wantRefusalWith(t, v.restore(s.repository, timeFlag(s.at(30))...), "cannot be restored")
+		if l := s.list(); l.offers(s.at(30)) {
+			t.Errorf("the time is offered: %+v", l)
+		}
+	})
 }
 
 // A slot leaves key by key, loses its key at its new owner, and returns empty, all between two samples. Only the log of
@@ -183,8 +192,8 @@ func TestSlotReturnsEmpty(t *testing.T) {
 		"the key has moved":   {"SET " + earlyKey + " 7", counters{earlyKey: 7, lateKey: 7}},
 		"the key was deleted": {"PING", counters{lateKey: 7}},
 	} {
-		t.Run(name, func(t *testing.T) {
-			s, v := newScript(t, "a", "b"), newViewer(t, oracle.Ours(t))
+		tooltest.Case(t, name, func(t *testing.T) {
+			s, v := newScript(t, "a", "b"), newViewer(t, tooltest.Ours(t))
 			s.log("a", 1, "MSET "+earlyKey+" 7 "+lateKey+" 7")
 			s.sample("a", 1, 0, 1)
 			s.sample("b", 2, 2, crc.Slots-1)
@@ -201,16 +210,18 @@ func TestSlotReturnsEmpty(t *testing.T) {
 // A slot is emptied by mistake and then moves. A sample of its new owner has it at an offset from before the mistake.
 func TestPositionsBeforeASlotIsEmptiedAndMoves(t *testing.T) {
 	t.Parallel()
-	s, v := newClusterScript(t, 2), newViewer(t, oracle.Ours(t))
-	s.log("a", 5, "MSET "+earlyKey+" 7 "+lateKey+" 7")
-	s.log("b", 5, "PING")
-	var flags []string
-	for _, shard := range []string{"a", "b"} {
-		flags = append(flags, "--before", position{idOf(shard), s.tips[shard].Offset}.String())
-	}
-	s.sample("b", 4, 1, crc.Slots-1)
-	s.log("b", 40, "PING")
-	s.logUntilSample("a", 40, "DEL "+lateKey, 0, 0)
-	s.into(v, flags...)
-	v.wantCounters(t, counters{earlyKey: 7, lateKey: 7})
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newClusterScript(t, 2), newViewer(t, tooltest.Ours(t))
+		s.log("a", 5, "MSET "+earlyKey+" 7 "+lateKey+" 7")
+		s.log("b", 5, "PING")
+		var flags []string
+		for _, shard := range []string{"a", "b"} {
+			flags = append(flags, "--before", position{idOf(shard), s.tips[shard].Offset}.String())
+		}
+		s.sample("b", 4, 1, crc.Slots-1)
+		s.log("b", 40, "PING")
+		s.logUntilSample("a", 40, "DEL "+lateKey, 0, 0)
+		s.into(v, flags...)
+		v.wantCounters(t, counters{earlyKey: 7, lateKey: 7})
+	})
 }

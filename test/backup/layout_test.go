@@ -45,7 +45,9 @@ func (r *repository) bases() []string {
 // segmentBefore returns the name of the segment that has the last byte before p.
 func (r *repository) segmentBefore(p position) string {
 	r.t.Helper()
-	names := r.objectsWhere(func(o format.Object) bool { return o.ID == p.id && o.Start < p.offset && p.offset <= o.End })
+	names := r.objectsWhere(func(o format.Object) bool {
+		return o.ID == p.id && o.Start < p.offset && p.offset <= o.End
+	})
 	if len(names) != 1 {
 		r.t.Fatalf("%s is in the segments %q", p, names)
 	}

@@ -1,12 +1,9 @@
 package backup
 
 import (
-	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -18,6 +15,7 @@ import (
 	"filippo.io/age"
 
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
@@ -63,6 +61,8 @@ type repository struct {
 	dir               string // holds the objects as files
 
 	recipient, identity string // a public key and the file of its private key, if the repository is encrypted
+
+	beforeServer func() // see tooltest.Command
 }
 
 // inDirectory returns an empty repository in a directory.
@@ -115,19 +115,18 @@ type program struct {
 	args    []string
 	options []string // those that an operator could forget
 	spool   string
-	logPath string
-	cmd     *exec.Cmd // nil unless running
+	output  tooltest.Output
+	tool    *tooltest.Tool // nil unless running
 }
 
 // follow starts a program that backs up source. It is killed at the end of the test.
 func (r *repository) follow(source string, flags ...string) *program {
-	p := &program{repository: r, spool: r.t.TempDir(), logPath: fileWith(r.t, "")}
+	p := &program{repository: r, spool: r.t.TempDir()}
 	p.args, p.options = []string{"run", source, r.writeTo, "--spool", p.spool}, slices.Clone(flags)
 	if r.recipient != "" {
 		p.options = append(p.options, "--recipient", r.recipient)
 	}
 	r.t.Cleanup(func() {
-		p.kill()
 		if log := p.log(); r.t.Failed() {
 			r.t.Logf("redis-backup %q:\n%s", p.args, log[max(0, len(log)-6000):])
 		}
@@ -138,45 +137,52 @@ func (r *repository) follow(source string, flags ...string) *program {
 
 // start starts the program unless it is running. The flags override those of follow.
 func (p *program) start(flags ...string) {
-	if p.cmd != nil {
+	if p.tool != nil {
 		return
 	}
-	log, err := os.OpenFile(p.logPath, os.O_WRONLY|os.O_APPEND, 0)
-	check(p.t, err)
-	defer log.Close()
-	cmd := oracle.ToolCommand(p.t, "redis-backup", slices.Concat(p.args, p.options, flags)...)
-	cmd.Env = append(os.Environ(), p.writeEnv...)
-	cmd.Stdout, cmd.Stderr = log, log
-	check(p.t, cmd.Start())
-	p.cmd = cmd
+	p.tool = tooltest.Command{
+		Program: "redis-backup", Args: slices.Concat(p.args, p.options, flags), Env: p.writeEnv,
+		Stdout: &p.output, Stderr: &p.output,
+	}.Start(p.t)
+	p.t.Cleanup(p.kill)
 }
 
-func (p *program) log() string {
-	text, _ := os.ReadFile(p.logPath)
-	return string(text)
-}
+func (p *program) log() string { return p.output.String() }
 
 // kill ends the program with SIGKILL, if it is running. It must not have exited on its own.
 func (p *program) kill() {
-	if p.cmd == nil {
+	if p.tool == nil {
 		return
 	}
-	p.cmd.Process.Kill()
-	p.cmd.Wait()
-	if p.cmd.ProcessState.Exited() {
-		p.t.Errorf("redis-backup run has exited with code %d", p.cmd.ProcessState.ExitCode())
+	if status := p.tool.Kill(); status != tooltest.Killed {
+		p.t.Errorf("redis-backup run has exited with code %d", status)
 	}
-	p.cmd = nil
+	p.tool = nil
 }
 
 // stop ends the program with SIGTERM, and expects a clean exit.
 func (p *program) stop() {
 	p.t.Helper()
-	cmd := p.cmd
-	p.cmd = nil
-	cmd.Process.Signal(syscall.SIGTERM)
-	defer time.AfterFunc(time.Minute, func() { cmd.Process.Kill() }).Stop()
-	check(p.t, cmd.Wait())
+	tool := p.tool
+	p.tool = nil
+	tool.Signal(syscall.SIGTERM)
+	check(p.t, statusError(tool.Wait(time.Minute)))
+}
+
+// statusError returns nil for the exit status of a success.
+func statusError(status int) error {
+	if status == 0 {
+		return nil
+	}
+	return fmt.Errorf("exit status %d", status)
+}
+
+// run runs a program that must exit by itself, and returns all of its output.
+func run(t *testing.T, c tooltest.Command) ([]byte, error) {
+	var out tooltest.Output
+	c.Stdout, c.Stderr = &out, &out
+	err := statusError(c.Start(t).Wait(time.Minute))
+	return []byte(out.String()), err
 }
 
 // A refusal is an orderly failure of a subcommand: exit code 1, with a message.
@@ -195,23 +201,22 @@ func (r *repository) do(subcommand string, flags ...string) ([]byte, error) {
 	if r.identity != "" && slices.Contains([]string{"log", "restore", "verify"}, subcommand) {
 		args = append(args, "--identity", r.identity)
 	}
-	if (subcommand == "restore" || subcommand == "verify") && !slices.Contains(flags, "--server") {
-		args = append(args, "--server", oracle.Ours(r.t).Path)
+	if slices.Contains([]string{"diff", "restore", "verify"}, subcommand) && !slices.Contains(flags, "--server") {
+		args = append(args, "--server", tooltest.Ours(r.t).Path)
 	}
-	ctx, cancel := context.WithTimeout(r.t.Context(), 3*time.Minute)
-	defer cancel()
-	cmd := exec.CommandContext(ctx, oracle.Tool(r.t, "redis-backup"), args...)
-	cmd.Env = append(os.Environ(), r.readEnv...)
-	var stderr bytes.Buffer
-	cmd.Stderr = &stderr
-	out, err := cmd.Output()
+	var stdout, stderr tooltest.Output
+	status := tooltest.Command{
+		Program: "redis-backup", Args: args, Env: r.readEnv, Stdout: &stdout, Stderr: &stderr,
+		BeforeServer: r.beforeServer,
+	}.Start(r.t).Wait(3 * time.Minute)
+	out := []byte(stdout.String())
 	switch {
-	case err == nil:
+	case status == 0:
 		return out, nil
-	case cmd.ProcessState.ExitCode() == 1 && stderr.Len() > 0:
+	case status == 1 && stderr.String() != "":
 		return out, refusal(stderr.String())
 	}
-	return out, fmt.Errorf("redis-backup %q: %w\n%s", args, err, &stderr)
+	return out, fmt.Errorf("redis-backup %q: %w\n%s", args, statusError(status), &stderr)
 }
 
 func (r *repository) must(subcommand string, flags ...string) []byte {
@@ -262,12 +267,12 @@ func (r *repository) await(description string, cond func(listing) bool) {
 			r.t.Logf("the last listing: %+v", l)
 		}
 	}()
-	oracle.Eventually(r.t, description, func() bool {
+	tooltest.Eventually(r.t, description, func() bool {
 		l = r.list()
 		if cond(l) {
 			return true
 		}
-		time.Sleep(200 * time.Millisecond) // each poll starts a process
+		time.Sleep(200 * time.Millisecond) // each poll runs the program
 		return false
 	})
 	done = true
@@ -293,17 +298,18 @@ func timeFlag(at time.Time) []string { return []string{"--time", at.UTC().Format
 
 // A viewer is a server that receives restores.
 type viewer struct {
-	*oracle.Server
+	*tooltest.Server
 	c *oracle.Client
 }
 
+// newViewer starts a viewer. It does not save, because that could replace a file that load is about to read.
 func newViewer(t *testing.T, bin oracle.Binary) *viewer {
-	s := serve(t, bin)
+	s := serve(t, bin, "--save", "")
 	return &viewer{s, s.Client(t)}
 }
 
-// restore replaces the viewer's data with a restore: Vermilion loads a file, and other servers are the target. A restore
-// that fails must leave nothing behind.
+// restore replaces the viewer's data with a restore: Vermilion loads a file, and other servers are the target. A
+// restore that fails must leave nothing behind.
 func (v *viewer) restore(r *repository, flags ...string) error {
 	t := r.t
 	t.Helper()
@@ -317,24 +323,34 @@ func (v *viewer) restore(r *repository, flags ...string) error {
 		}
 		return err
 	}
-	path := filepath.Join(v.Dir, "dump.rdb")
-	os.Remove(path)
+	dir := t.TempDir()
+	path := filepath.Join(dir, "dump.rdb")
+	defer os.Remove(path)
 	if _, err := r.do("restore", append(flags, "--output", path)...); err != nil {
-		if left, _ := os.ReadDir(v.Dir); len(left) != 0 {
+		if left, _ := os.ReadDir(dir); len(left) != 0 {
 			t.Errorf("a restore has left %v behind, and failed: %v", left, err)
 		}
 		return err
 	}
-	v.c.Must(t, "DEBUG", "RELOAD", "NOSAVE") // fails if the file has a key twice
+	file, err := os.ReadFile(path)
+	check(t, err)
+	v.load(t, file)
 	return nil
+}
+
+// load replaces the viewer's data with an RDB file. It fails if the file has a key twice.
+func (v *viewer) load(t *testing.T, file []byte) {
+	t.Helper()
+	v.WriteFile("dump.rdb", file)
+	v.c.Must(t, "DEBUG", "RELOAD", "NOSAVE")
 }
 
 // sourceArgs are the options of all servers that are backed up.
 var sourceArgs = []string{"--repl-diskless-sync-delay", "0", "--repl-backlog-size", "32mb"}
 
-func serve(t *testing.T, bin oracle.Binary, args ...string) *oracle.Server {
+func serve(t *testing.T, bin oracle.Binary, args ...string) *tooltest.Server {
 	t.Helper()
-	return oracle.Start(t, bin, oracle.Options{TCP: true, Args: slices.Concat(sourceArgs, args)})
+	return tooltest.Start(t, bin, slices.Concat(sourceArgs, args)...)
 }
 
 // pipeline sends the commands at once, and returns the last reply. Error replies are not errors.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	format "vermilion/internal/tools/backup/repository"
-	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // This file has the events of a campaign that tempt a backup to guess, and the checks that would catch it.
@@ -86,7 +86,7 @@ func (h *history) forgetOptions() {
 func (h *history) addSecondDataset() { h.repo.wantOtherDataset(h.viewer.Server) }
 
 // wantOtherDataset expects that the repository refuses a server, and the retention that comes with it.
-func (r *repository) wantOtherDataset(s *oracle.Server) {
+func (r *repository) wantOtherDataset(s *tooltest.Server) {
 	r.t.Helper()
 	out, err := r.once("run", s.Addr, "--retain", "1s", "--spool", r.t.TempDir())
 	if err == nil || !bytes.Contains(out, []byte("holds another dataset")) {
@@ -99,14 +99,8 @@ func (r *repository) wantOtherDataset(s *oracle.Server) {
 
 // once runs a subcommand that records a source, and must exit by itself.
 func (r *repository) once(subcommand, source string, flags ...string) ([]byte, error) {
-	cmd := oracle.ToolCommand(r.t, "redis-backup", append([]string{subcommand, source, r.writeTo}, flags...)...)
-	cmd.Env = append(os.Environ(), r.writeEnv...)
-	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr = &out, &out
-	check(r.t, cmd.Start())
-	defer time.AfterFunc(time.Minute, func() { cmd.Process.Kill() }).Stop()
-	err := cmd.Wait()
-	return out.Bytes(), err
+	args := append([]string{subcommand, source, r.writeTo}, flags...)
+	return run(r.t, tooltest.Command{Program: "redis-backup", Args: args, Env: r.writeEnv})
 }
 
 // rollBack lets the source return empty or with older data. A group does neither.
@@ -115,15 +109,14 @@ func (h *history) rollBack() {
 	if !ok {
 		return
 	}
-	var args []string
+	var snapshot []byte
 	if h.rng.IntN(2) == 0 {
 		p.awaitHealthy()
-		p.master().Client(h.t).AwaitAccepted(h.t, "in progress", "SAVE")
-		args = []string{"--dir", p.master().Dir}
+		snapshot = p.master().Save()
 	}
 	h.write()
 	h.lost = h.awaitStored().id
-	p.restart(args...)
+	p.restart(snapshot)
 	h.awaitStored()
 	h.write()
 }

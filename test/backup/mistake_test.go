@@ -3,9 +3,9 @@ package backup
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -14,6 +14,7 @@ import (
 	"vermilion/internal/testutil/oracletest"
 	format "vermilion/internal/tools/backup/repository"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 func stamp(at time.Time) string { return at.UTC().Format(time.RFC3339Nano) }
@@ -26,7 +27,6 @@ func (s *script) skipping(first, last int, flags ...string) []string {
 
 func TestSkipPeriod(t *testing.T) {
 	t.Parallel()
-	v := newViewer(t, oracle.Ours(t))
 	for name, c := range map[string]struct {
 		before, during, after, flags string
 		want                         counters
@@ -46,7 +46,8 @@ func TestSkipPeriod(t *testing.T) {
 		"a removed deadline":  {"SET a 5 PXAT SOON", "PERSIST a", "INCR a", "", counters{"a": 1}},
 		"an expiry meanwhile": {"SET a 5 PXAT 1000,SET b 1", "DEL a,SET b 0", "INCR a", "", counters{"a": 1, "b": 1}},
 	} {
-		t.Run(name, func(t *testing.T) {
+		tooltest.Case(t, name, func(t *testing.T) {
+			v := newViewer(t, tooltest.Ours(t))
 			s := newMistakeScript(t, c.before, c.during, c.after)
 			check(t, v.restore(s.repository, s.skipping(20, 20, strings.Fields(c.flags)...)...))
 			v.wantCounters(t, c.want)
@@ -57,7 +58,6 @@ func TestSkipPeriod(t *testing.T) {
 // Each case has good writes that a literal replay would lose, or damage that it would keep.
 func TestSkipPeriodKeepsIntent(t *testing.T) {
 	t.Parallel()
-	v := newViewer(t, oracle.Ours(t))
 	for name, c := range map[string]struct{ before, during, after, flags, query, want string }{
 		"other fields": {"HSET p price 5 stock 10", "HSET p price 0 stock 9,HSETEX p KEEPTTL FIELDS 2 sold 1 price 1",
 			"PING", "--skip-argument price", "HMGET p price stock sold", "5 9 1"},
@@ -78,7 +78,8 @@ func TestSkipPeriodKeepsIntent(t *testing.T) {
 		"a wrong member deadline": {"SADD s a", "SPEXPIREAT s SOON MEMBERS 1 a", "SREM s a", "", "SMEMBERS s",
 			"a"},
 	} {
-		t.Run(name, func(t *testing.T) {
+		tooltest.Case(t, name, func(t *testing.T) {
+			v := newViewer(t, tooltest.Ours(t))
 			s := newMistakeScript(t, c.before+",SET other 1", c.during, c.after)
 			check(t, v.restore(s.repository, s.skipping(20, 20, strings.Fields(c.flags)...)...))
 			oracle.Want(t, v.c, c.want, strings.Fields(c.query)...)
@@ -101,81 +102,88 @@ func newMistakeScript(t *testing.T, lists ...string) *script {
 // The log has a gap after the mistake, in which the key lost is deleted and the key written is changed.
 func TestSkipPeriodAcrossGap(t *testing.T) {
 	t.Parallel()
-	v := newViewer(t, oracle.Ours(t))
-	s := newMistakeScript(t, "MSET quiet 5 written 5 lost 5", "MSET quiet 0 written 0 lost 0", "INCR quiet")
-	s.tips[format.Single] = format.TimedOffset{Offset: 10_000}
-	s.base(format.Single, 40, "quiet", "written")
-	s.log(format.Single, 50, "INCR quiet")
-	check(t, v.restore(s.repository, s.skipping(20, 20, "--skip-key", "quiet")...))
-	v.wantCounters(t, counters{"quiet": 7, "written": 1})
-	for _, key := range []string{"written", "lost"} {
-		wantRefusalWith(t, v.restore(s.repository, s.skipping(20, 20, "--skip-key", key)...), "do not lead to its")
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		v := newViewer(t, tooltest.Ours(t))
+		s := newMistakeScript(t, "MSET quiet 5 written 5 lost 5", "MSET quiet 0 written 0 lost 0", "INCR quiet")
+		s.tips[format.Single] = format.TimedOffset{Offset: 10_000}
+		s.base(format.Single, 40, "quiet", "written")
+		s.log(format.Single, 50, "INCR quiet")
+		check(t, v.restore(s.repository, s.skipping(20, 20, "--skip-key", "quiet")...))
+		v.wantCounters(t, counters{"quiet": 7, "written": 1})
+		for _, key := range []string{"written", "lost"} {
+			wantRefusalWith(t, v.restore(s.repository, s.skipping(20, 20, "--skip-key", key)...), "do not lead to its")
+		}
+	})
 }
 
 // A good write from before the mistake reaches the backup during it.
 func TestRepairRefusesUnknownTimes(t *testing.T) {
 	t.Parallel()
-	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
-	p := r.follow(v.Addr)
-	r.awaitBase(1)
-	r.record(v.Server, "SET price 1")
-	p.stop()
-	v.c.Must(t, "SET", "price", "2")
-	since := time.Now()
-	v.c.Must(t, "SET", "price", "0")
-	p.start()
-	r.awaitStored(positionOf(t, v.c))
-	_, err := r.do("restore", "--skip-since", stamp(since), "--target", v.Addr)
-	wantRefusalWith(t, err, "at an unknown time")
-	oracle.Want(t, v.c, "0", "GET", "price")
+	tooltest.Simulate(t, func(t *testing.T) {
+		r, v := inDirectory(t), newViewer(t, tooltest.Ours(t))
+		p := r.follow(v.Addr)
+		r.awaitBase(1)
+		r.record(v.Server, "SET price 1")
+		p.stop()
+		v.c.Must(t, "SET", "price", "2")
+		since := time.Now()
+		v.c.Must(t, "SET", "price", "0")
+		p.start()
+		r.awaitStored(positionOf(t, v.c))
+		_, err := r.do("restore", "--skip-since", stamp(since), "--target", v.Addr)
+		wantRefusalWith(t, err, "at an unknown time")
+		oracle.Want(t, v.c, "0", "GET", "price")
+	})
 }
 
 // The first undo leaves out too little.
 func TestRepairCorrectsEarlierRepair(t *testing.T) {
 	t.Parallel()
-	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
-	v.c.Must(t, strings.Fields("HSET p price 5 name a")...)
-	r.follow(v.Addr)
-	r.awaitBase(1)
-	flags := append(r.makeMistake(v.Server, "HSET p price 0", "HDEL p name"), "--target", v.Addr)
-	r.must("restore", append(flags, "--skip-command", "hset")...)
-	v.c.Must(t, "HINCRBY", "p", "sold", "1")
-	r.awaitStored(positionOf(t, v.c))
-	_, err := r.do("restore", flags...)
-	wantRefusalWith(t, err, "--on-conflict replace")
-	r.must("restore", append(flags, "--on-conflict", "keep")...)
-	oracle.Want(t, v.c, "5 "+oracle.Null+" 1", "HMGET", "p", "price", "name", "sold")
-	r.must("restore", append(flags, "--on-conflict", "replace")...)
-	oracle.Want(t, v.c, "5 a 1", "HMGET", "p", "price", "name", "sold")
+	tooltest.Simulate(t, func(t *testing.T) {
+		r, v := inDirectory(t), newViewer(t, tooltest.Ours(t))
+		v.c.Must(t, strings.Fields("HSET p price 5 name a")...)
+		r.follow(v.Addr)
+		r.awaitBase(1)
+		flags := append(r.makeMistake(v.Server, "HSET p price 0", "HDEL p name"), "--target", v.Addr)
+		r.must("restore", append(flags, "--skip-command", "hset")...)
+		v.c.Must(t, "HINCRBY", "p", "sold", "1")
+		r.awaitStored(positionOf(t, v.c))
+		_, err := r.do("restore", flags...)
+		wantRefusalWith(t, err, "--on-conflict replace")
+		r.must("restore", append(flags, "--on-conflict", "keep")...)
+		oracle.Want(t, v.c, "5 "+oracle.Null+" 1", "HMGET", "p", "price", "name", "sold")
+		r.must("restore", append(flags, "--on-conflict", "replace")...)
+		oracle.Want(t, v.c, "5 a 1", "HMGET", "p", "price", "name", "sold")
+	})
 }
 
 func TestSkipPeriodRefusals(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
-	s.log(format.Single, 1, "SET a 1", "TS.CREATE raw", "TS.CREATE sum", "TS.CREATERULE raw sum AGGREGATION sum 10")
-	s.log(format.Single, 2, "RPUSH junk 1", "FLUSHDB", "RPUSH junk 1", "SET a 2")
-	dependent := position{idOf(format.Single), s.tips[format.Single].Offset}.String()
-	s.log(format.Single, 3, "LSET junk 0 2")
-	wantRefusalWith(t, v.restore(s.repository, s.skipping(2, 2)...), "FLUSHDB at position")
-	wantRefusalWith(t, v.restore(s.repository, s.skipping(2, 2, "--skip-command", "hset")...), "no recorded write")
-	wantRefusalWith(t, v.restore(s.repository, s.skipping(1, 1, "--skip-key", "raw")...), "compaction rule")
-	wantRefusalWith(t, v.restore(s.repository, s.skipping(2, 2, "--skip-command", "rpush")...), dependent)
-	check(t, v.restore(s.repository, s.skipping(2, 2, "--skip-command", "rpush", "--skip", dependent)...))
-	v.wantCounters(t, counters{"a": 2})
-	for _, flags := range [][]string{{"--delete-created"}, {"--skip-command", "set"}, s.skipping(2, 1)} {
-		_, err := s.do("restore", append(flags, "--target", v.Addr)...)
-		if !strings.Contains(fmt.Sprint(err), "status 2") {
-			t.Errorf("%q: got %v", flags, err)
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newScript(t, format.Single), newViewer(t, tooltest.Ours(t))
+		s.log(format.Single, 1, "SET a 1", "TS.CREATE raw", "TS.CREATE sum", "TS.CREATERULE raw sum AGGREGATION sum 10")
+		s.log(format.Single, 2, "RPUSH junk 1", "FLUSHDB", "RPUSH junk 1", "SET a 2")
+		dependent := position{idOf(format.Single), s.tips[format.Single].Offset}.String()
+		s.log(format.Single, 3, "LSET junk 0 2")
+		wantRefusalWith(t, v.restore(s.repository, s.skipping(2, 2)...), "FLUSHDB at position")
+		wantRefusalWith(t, v.restore(s.repository, s.skipping(2, 2, "--skip-command", "hset")...), "no recorded write")
+		wantRefusalWith(t, v.restore(s.repository, s.skipping(1, 1, "--skip-key", "raw")...), "compaction rule")
+		wantRefusalWith(t, v.restore(s.repository, s.skipping(2, 2, "--skip-command", "rpush")...), dependent)
+		check(t, v.restore(s.repository, s.skipping(2, 2, "--skip-command", "rpush", "--skip", dependent)...))
+		v.wantCounters(t, counters{"a": 2})
+		for _, flags := range [][]string{{"--delete-created"}, {"--skip-command", "set"}, s.skipping(2, 1)} {
+			_, err := s.do("restore", append(flags, "--target", v.Addr)...)
+			if !strings.Contains(fmt.Sprint(err), "status 2") {
+				t.Errorf("%q: got %v", flags, err)
+			}
 		}
-	}
+	})
 }
 
 // The mistake sets x to 0 and deletes y in shard a. Their slot then moves, and each key is incremented twice.
 func TestSkipPeriodAcrossMigrations(t *testing.T) {
 	t.Parallel()
 	const last = crc.Slots - 1
-	v := newViewer(t, oracle.Ours(t))
 	x, y := "{"+crc.SlotTag(99)+"}x", "{"+crc.SlotTag(99)+"}y"
 	imported := "REPLCONF capa vermilion:" + string(replication.ImportNote) + ":99"
 	for name, move := range map[string]func(*script){
@@ -205,7 +213,8 @@ func TestSkipPeriodAcrossMigrations(t *testing.T) {
 			s.log("a", 13, "DEL "+x)
 		},
 	} {
-		t.Run(name, func(t *testing.T) {
+		tooltest.Case(t, name, func(t *testing.T) {
+			v := newViewer(t, tooltest.Ours(t))
 			s := newClusterScript(t, 100)
 			s.log("a", 5, "MSET "+x+" 5 "+y+" 5")
 			s.log("b", 9)
@@ -228,31 +237,35 @@ func TestSkipPeriodAcrossMigrations(t *testing.T) {
 // A running backup merges its segments every minute. Here that happens once the undo has listed them.
 func TestSkipPeriodWhileSegmentsMerge(t *testing.T) {
 	t.Parallel()
-	s, v := newClusterScript(t, 100), newViewer(t, oracle.Ours(t))
-	x := "{" + crc.SlotTag(99) + "}x"
-	s.log("a", 5, "SET "+x+" 5")
-	s.log("a", 9)
-	s.log("a", 10, "SET "+x+" 0")
-	for i := range 100 { // too many segments for the program to remember their samples
-		s.samples["a"] = nil
-		s.queueSample("a", 1, 0, 99)
-		s.log("a", 20+i, "INCR "+x)
-	}
-	s.sample("a", 1, 0, 99)
-	s.log("b", 119)
-	s.sample("b", 2, 100, crc.Slots-1)
-	server := filepath.Join(t.TempDir(), "server")
-	check(t, os.WriteFile(server, fmt.Appendf(nil, "#!/bin/sh\n%q prune %q >/dev/null && exec %q \"$@\"\n",
-		oracle.Tool(t, "redis-backup"), s.dir, oracle.Ours(t).Path), 0o700))
-	check(t, v.restore(s.repository, s.skipping(10, 10, "--server", server)...))
-	v.wantCounters(t, counters{x: 105})
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newClusterScript(t, 100), newViewer(t, tooltest.Ours(t))
+		x := "{" + crc.SlotTag(99) + "}x"
+		s.log("a", 5, "SET "+x+" 5")
+		s.log("a", 9)
+		s.log("a", 10, "SET "+x+" 0")
+		for i := range 100 { // too many segments for the program to remember their samples
+			s.samples["a"] = nil
+			s.queueSample("a", 1, 0, 99)
+			s.log("a", 20+i, "INCR "+x)
+		}
+		s.sample("a", 1, 0, 99)
+		s.log("b", 119)
+		s.sample("b", 2, 100, crc.Slots-1)
+		s.beforeServer = func() {
+			if _, err := s.do("prune"); err != nil {
+				t.Error(err)
+			}
+		}
+		check(t, v.restore(s.repository, s.skipping(10, 10)...))
+		v.wantCounters(t, counters{x: 105})
+	})
 }
 
 // makeMistake runs commands in a server that is backed up, and returns the options that leave them out.
-func (r *repository) makeMistake(s *oracle.Server, commands ...string) []string {
+func (r *repository) makeMistake(s *tooltest.Server, commands ...string) []string {
 	r.record(s, "SET mark before")
 	since, c := time.Now().Add(time.Millisecond), s.Client(r.t)
-	oracle.Eventually(r.t, "the next millisecond", func() bool { return time.Now().After(since) })
+	tooltest.Eventually(r.t, "the next millisecond", func() bool { return time.Now().After(since) })
 	for _, command := range commands {
 		c.Must(r.t, strings.Fields(command)...)
 	}
@@ -263,133 +276,135 @@ func (r *repository) makeMistake(s *oracle.Server, commands ...string) []string 
 // Clients write just before the transaction that would replace a key.
 func TestRepairKeepsLateWrites(t *testing.T) {
 	t.Parallel()
-	for _, server := range []string{"ours", oracletest.Redis88} {
-		t.Run(server, func(t *testing.T) {
-			t.Parallel()
-			r, v := inDirectory(t), newViewer(t, oracle.Named(t, server))
-			v.c.Must(t, strings.Fields("MSET counter 100 renamed 100 same 100 outsider 7")...)
-			v.c.Must(t, "RPUSH", "queue", "old")
-			r.follow(v.Addr)
-			r.awaitBase(1)
-			flags := r.makeMistake(v.Server, "MSET counter 0 renamed 0 same 0 junk 1 adopted 1", "DEL queue")
-			client := v.Client(t)
-			write := func() {
-				pipeline(client, []string{"INCR", "counter"}, []string{"RPUSH", "queue", "new"},
-					[]string{"SET", "same", "0"}, []string{"RENAME", "outsider", "renamed"},
-					[]string{"SET", "adopted", "2"})
-			}
-			r.must("restore", append(flags, "--target", interceptingRelay(t, v.Addr, "MULTI", write))...)
-			oracle.Want(t, v.c, "101 7 0 1 2", "MGET", "counter", "renamed", "same", "junk", "adopted")
-			oracle.Want(t, v.c, "old new", "LRANGE", "queue", "0", "-1")
-			r.must("restore", append(flags, "--target", v.Addr, "--delete-created")...)
-			oracle.Want(t, v.c, "0", "EXISTS", "junk")
-			oracle.Want(t, v.c, "101 2", "MGET", "counter", "adopted")
-		})
-	}
+	tooltest.OnEach(t, []string{"ours", oracletest.Redis88}, func(t *testing.T, bin oracle.Binary) {
+		r, v := inDirectory(t), newViewer(t, bin)
+		v.c.Must(t, strings.Fields("MSET counter 100 renamed 100 same 100 outsider 7")...)
+		v.c.Must(t, "RPUSH", "queue", "old")
+		r.follow(v.Addr)
+		r.awaitBase(1)
+		flags := r.makeMistake(v.Server, "MSET counter 0 renamed 0 same 0 junk 1 adopted 1", "DEL queue")
+		client := v.Client(t)
+		write := func() {
+			pipeline(client, []string{"INCR", "counter"}, []string{"RPUSH", "queue", "new"},
+				[]string{"SET", "same", "0"}, []string{"RENAME", "outsider", "renamed"},
+				[]string{"SET", "adopted", "2"})
+		}
+		r.must("restore", append(flags, "--target", interceptingRelay(t, v.Addr, "MULTI", write))...)
+		oracle.Want(t, v.c, "101 7 0 1 2", "MGET", "counter", "renamed", "same", "junk", "adopted")
+		oracle.Want(t, v.c, "old new", "LRANGE", "queue", "0", "-1")
+		r.must("restore", append(flags, "--target", v.Addr, "--delete-created")...)
+		oracle.Want(t, v.c, "0", "EXISTS", "junk")
+		oracle.Want(t, v.c, "101 2", "MGET", "counter", "adopted")
+	})
 }
 
 // A slot moves by key after the mistake, and atomically while the repair runs.
 func TestRepairWhileSlotMoves(t *testing.T) {
 	t.Parallel()
-	r := inDirectory(t)
-	a, b := startMember(t, oracle.Ours(t)), startMember(t, oracle.Ours(t))
-	oracletest.FormCluster(t, []string{a.Addr, b.Addr}, nil)
-	key := tagOf(1) + "a"
-	a.do(t, "SET", key, "100")
-	r.follow(a.Addr).awaitLog("following", 2)
-	b.do(t, "SET", tagOf(accounts-1), "1")
-	r.awaitStored(positionOf(t, b.c))
-	a.do(t, "INCR", key)
-	r.awaitStored(positionOf(t, a.c))
-	since := time.Now()
-	a.do(t, "INCRBY", key, "1000")
-	a.moveByKey(t, 1, b)
-	b.do(t, "INCR", key)
-	r.awaitStored(positionOf(t, b.c))
+	tooltest.Simulate(t, func(t *testing.T) {
+		r := inDirectory(t)
+		a, b := startMember(t, tooltest.Ours(t)), startMember(t, tooltest.Ours(t))
+		tooltest.FormCluster(t, []string{a.Addr, b.Addr}, nil)
+		key := tagOf(1) + "a"
+		a.do(t, "SET", key, "100")
+		r.follow(a.Addr).awaitLog("following", 2)
+		b.do(t, "SET", tagOf(accounts-1), "1")
+		r.awaitStored(positionOf(t, b.c))
+		a.do(t, "INCR", key)
+		r.awaitStored(positionOf(t, a.c))
+		since := time.Now()
+		a.do(t, "INCRBY", key, "1000")
+		a.moveByKey(t, 1, b)
+		b.do(t, "INCR", key)
+		r.awaitStored(positionOf(t, b.c))
 
-	// The restore starts its temporary servers once it has read the repository, and follows the masters.
-	dir := t.TempDir()
-	server := filepath.Join(dir, "server")
-	check(t, os.WriteFile(server, fmt.Appendf(nil, "#!/bin/sh\ncd %q; touch waiting\n"+
-		"until [ -e moved ]; do sleep 0.05; done\nexec %q \"$@\"\n", dir, oracle.Ours(t).Path), 0o700))
-	done := make(chan error, 1)
-	go func() {
-		_, err := r.do("restore", "--skip-since", stamp(since), "--skip-command", "incrby", "--target", a.Addr,
-			"--server", server)
-		done <- err
-	}()
-	oracle.Eventually(t, "the replay", func() bool {
-		_, err := os.Stat(filepath.Join(dir, "waiting"))
-		return err == nil || len(done) > 0
+		// The restore starts its temporary servers once it has read the repository, and follows the masters.
+		var isWaiting atomic.Bool
+		moved, done := make(chan struct{}), make(chan error, 1)
+		r.beforeServer = func() {
+			isWaiting.Store(true)
+			<-moved
+		}
+		go func() {
+			_, err := r.do("restore", "--skip-since", stamp(since), "--skip-command", "incrby", "--target", a.Addr)
+			done <- err
+		}()
+		tooltest.Eventually(t, "the replay", func() bool { return isWaiting.Load() || len(done) > 0 })
+		b.moveAtomically(t, 1, a)
+		a.do(t, "INCR", key)
+		close(moved)
+		check(t, <-done)
+		if got := a.do(t, "GET", key).String(); got != `$"103"` {
+			t.Errorf("got %s, want 103", got)
+		}
 	})
-	b.moveAtomically(t, 1, a)
-	a.do(t, "INCR", key)
-	check(t, os.WriteFile(filepath.Join(dir, "moved"), nil, 0o600))
-	check(t, <-done)
-	if got := a.do(t, "GET", key).String(); got != `$"103"` {
-		t.Errorf("got %s, want 103", got)
-	}
 }
 
 // Without the replication stream, a repair could miss a write, so it changes nothing.
 func TestRepairNeedsStream(t *testing.T) {
 	t.Parallel()
-	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
-	v.c.Must(t, strings.Fields("ACL SETUSER app on >secret ~* +@all -replread -psync -replconf")...)
-	r.follow(v.Addr)
-	r.awaitBase(1)
-	flags := r.makeMistake(v.Server, "SET junk 1")
-	_, err := r.do("restore", append(flags, "--delete-created", "--target", "redis://app:secret@"+v.Addr)...)
-	wantRefusalWith(t, err, "+replread")
-	oracle.Want(t, v.c, "1", "EXISTS", "junk")
+	tooltest.Simulate(t, func(t *testing.T) {
+		r, v := inDirectory(t), newViewer(t, tooltest.Ours(t))
+		v.c.Must(t, strings.Fields("ACL SETUSER app on >secret ~* +@all -replread -psync -replconf")...)
+		r.follow(v.Addr)
+		r.awaitBase(1)
+		flags := r.makeMistake(v.Server, "SET junk 1")
+		_, err := r.do("restore", append(flags, "--delete-created", "--target", "redis://app:secret@"+v.Addr)...)
+		wantRefusalWith(t, err, "+replread")
+		oracle.Want(t, v.c, "1", "EXISTS", "junk")
+	})
 }
 
 func TestOnlyDifferentKeysAreConflicts(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
-	large, later := strings.Repeat("x", 2<<20), s.deadline(100_000)
-	commands := []string{"MSET a 1 b 1 c 1", "HSET h f 1 g 2", "PEXPIREAT h " + later,
-		"RPUSH l " + large, "RPUSH m " + large}
-	s.log(format.Single, 1, append(commands, "SET lost 1")...)
-	for _, command := range commands {
-		v.c.Must(t, strings.Fields(command)...)
-	}
-	if r := s.into(v); r.Conflicts != 0 {
-		t.Errorf("got %+v", r)
-	}
-	oracle.Want(t, v.c, "1", "GET", "lost")
-	v.c.Must(t, "INCR", "a")
-	v.c.Must(t, "PEXPIREAT", "b", later)
-	v.c.Must(t, "RPUSH", "m", "x")
-	out := s.must("restore", "--target", v.Addr, "--replace", "--dry-run", "--conflicts", "-")
-	got := slices.Sorted(strings.Lines(string(out)))
-	if strings.Join(got, "") != "key 0 \"a\"\nkey 0 \"b\"\nkey 0 \"m\"\n" {
-		t.Errorf("the conflicts are %q", got)
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newScript(t, format.Single), newViewer(t, tooltest.Ours(t))
+		large, later := strings.Repeat("x", 2<<20), s.deadline(100_000)
+		commands := []string{"MSET a 1 b 1 c 1", "HSET h f 1 g 2", "PEXPIREAT h " + later,
+			"RPUSH l " + large, "RPUSH m " + large}
+		s.log(format.Single, 1, append(commands, "SET lost 1")...)
+		for _, command := range commands {
+			v.c.Must(t, strings.Fields(command)...)
+		}
+		if r := s.into(v); r.Conflicts != 0 {
+			t.Errorf("got %+v", r)
+		}
+		oracle.Want(t, v.c, "1", "GET", "lost")
+		v.c.Must(t, "INCR", "a")
+		v.c.Must(t, "PEXPIREAT", "b", later)
+		v.c.Must(t, "RPUSH", "m", "x")
+		out := s.must("restore", "--target", v.Addr, "--replace", "--dry-run", "--conflicts", "-")
+		got := slices.Sorted(strings.Lines(string(out)))
+		if strings.Join(got, "") != "key 0 \"a\"\nkey 0 \"b\"\nkey 0 \"m\"\n" {
+			t.Errorf("the conflicts are %q", got)
+		}
+	})
 }
 
 // Expiry streams and the destinations of compaction rules reach the target before any other key.
 func TestPrerequisitesComeFirst(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
-	commands := []string{"XADD __expired__:timer: 1 f 1", "TS.CREATE raw", "TS.CREATE sum",
-		"TS.CREATERULE raw sum AGGREGATION sum 10"}
-	for i := range 5000 {
-		commands = append(commands, fmt.Sprint("SET timer:", i, " 1 PXAT ", s.deadline(100_000)))
-	}
-	s.log(format.Single, 1, commands...)
-	observer, exists := v.Client(t), make(chan string, 1)
-	look := func() {
-		reply, _ := observer.Do("EXISTS", "__expired__:timer:", "sum")
-		exists <- reply.String()
-	}
-	s.must("restore", "--target", interceptingRelay(t, v.Addr, "ABSTTL", look))
-	if got := <-exists; got != ":2" {
-		t.Errorf("EXISTS returns %s when the first timer is written", got)
-	}
-	oracle.Want(t, v.c, "5003", "DBSIZE")
-	v.c.Must(t, strings.Fields("TS.MADD raw 1 7 raw 11 1")...)
-	oracle.Want(t, v.c, "1", "TS.DEL", "sum", "0", "5")
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newScript(t, format.Single), newViewer(t, tooltest.Ours(t))
+		commands := []string{"XADD __expired__:timer: 1 f 1", "TS.CREATE raw", "TS.CREATE sum",
+			"TS.CREATERULE raw sum AGGREGATION sum 10"}
+		for i := range 5000 {
+			commands = append(commands, fmt.Sprint("SET timer:", i, " 1 PXAT ", s.deadline(100_000)))
+		}
+		s.log(format.Single, 1, commands...)
+		observer, exists := v.Client(t), make(chan string, 1)
+		look := func() {
+			reply, _ := observer.Do("EXISTS", "__expired__:timer:", "sum")
+			exists <- reply.String()
+		}
+		s.must("restore", "--target", interceptingRelay(t, v.Addr, "ABSTTL", look))
+		if got := <-exists; got != ":2" {
+			t.Errorf("EXISTS returns %s when the first timer is written", got)
+		}
+		oracle.Want(t, v.c, "5003", "DBSIZE")
+		v.c.Must(t, strings.Fields("TS.MADD raw 1 7 raw 11 1")...)
+		oracle.Want(t, v.c, "1", "TS.DEL", "sum", "0", "5")
+	})
 }
 
 // fillLarge adds 200 MB of values to a log.
@@ -403,7 +418,7 @@ func (s *script) fillLarge(second int) {
 
 func TestRestoreUsesTier(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	s, v := newScript(t, format.Single), newViewer(t, tooltest.Ours(t))
 	s.fillLarge(1)
 	// These keys are also too many for the program to keep between the check and the writing.
 	s.into(v, "--match", "large:1*", "--max-memory", "130mb", "--tier-dir", t.TempDir())
@@ -416,7 +431,7 @@ func TestRestoreUsesTier(t *testing.T) {
 // The affected keys outgrow the memory only after the start of the mistake.
 func TestSkipPeriodUsesTier(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
+	s, v := newScript(t, format.Single), newViewer(t, tooltest.Ours(t))
 	s.log(format.Single, 19)
 	s.fillLarge(20)
 	s.log(format.Single, 21, "FLUSHALL", "SET other 1")

@@ -1,23 +1,21 @@
 package backup
 
 import (
-	"os"
-	"os/exec"
-	"path/filepath"
 	"strings"
 	"testing"
 
-	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // serveUnsaved starts a server that has a key and has failed to save it, and returns its address with the password.
 func serveUnsaved(t *testing.T, password string) string {
-	s := serveMortal(t, oracle.Ours(t), "--save", "3600 1")
+	s := serve(t, tooltest.Ours(t))
 	c := s.Client(t)
 	c.Must(t, "SET", "key", "value")
-	check(t, os.MkdirAll(filepath.Join(s.Dir, "dump.rdb", "obstacle"), 0o755))
+	s.Node.Remove("dump.rdb")
+	s.WriteFile("dump.rdb/obstacle", nil)
 	c.Must(t, "BGSAVE")
-	oracle.Eventually(t, "that the save fails", func() bool {
+	tooltest.Eventually(t, "that the save fails", func() bool {
 		reply, err := c.Do("PING")
 		return err == nil && strings.HasPrefix(string(reply.Text), "MISCONF")
 	})
@@ -29,7 +27,7 @@ func serveUnsaved(t *testing.T, password string) string {
 func TestRescueFromFailingDisk(t *testing.T) {
 	t.Parallel()
 	migrate := func(t *testing.T, args ...string) {
-		if out, err := exec.Command(oracle.Tool(t, "redis-migrate"), args...).CombinedOutput(); err != nil {
+		if out, err := run(t, tooltest.Command{Program: "redis-migrate", Args: args}); err != nil {
 			t.Fatalf("%v: %s", err, out)
 		}
 	}
@@ -45,8 +43,8 @@ func TestRescueFromFailingDisk(t *testing.T) {
 		},
 	} {
 		for _, password := range []string{"", "secret"} {
-			t.Run(name+",password="+password, func(t *testing.T) {
-				target := serve(t, oracle.Ours(t))
+			tooltest.Case(t, name+",password="+password, func(t *testing.T) {
+				target := serve(t, tooltest.Ours(t))
 				rescue(t, serveUnsaved(t, password), target.Addr)
 				if got := target.Client(t).Must(t, "GET", "key"); string(got.Text) != "value" {
 					t.Errorf("the target has %s", got)

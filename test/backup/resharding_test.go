@@ -12,13 +12,16 @@ import (
 	"vermilion/internal/base/crc"
 	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/internal/testutil/testclock"
 	format "vermilion/internal/tools/backup/repository"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // Redis's own redis-cli moves many slots key by key, back and forth, after the program's clock has been ahead. Every
 // restore of the latest state, and of a time that list offers, has each key once.
 func TestResharding(t *testing.T) {
+	testclock.Real(t)
 	t.Parallel()
 	for _, server := range []string{"ours", oracletest.Redis8, oracletest.Valkey9} {
 		t.Run(server, func(t *testing.T) {
@@ -30,9 +33,9 @@ func TestResharding(t *testing.T) {
 
 func testResharding(t *testing.T, bin oracle.Binary) {
 	const keys = 20_000
-	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
+	r, v := inDirectory(t), newViewer(t, tooltest.Ours(t))
 	from, to := startMember(t, bin), startMember(t, bin)
-	oracletest.FormCluster(t, []string{from.Addr, to.Addr}, nil)
+	tooltest.FormCluster(t, []string{from.Addr, to.Addr}, nil)
 	var fill [][]string
 	for i := range keys {
 		key := fmt.Sprint("key:", i)
@@ -81,7 +84,7 @@ func testResharding(t *testing.T, bin oracle.Binary) {
 
 // reshard starts to move slots with Redis's redis-cli. The channel receives when that has ended.
 func (m *member) reshard(t *testing.T, to *member, slots int) <-chan struct{} {
-	oracle.AwaitClusterAgreement(t, m.Server, to.Server)
+	tooltest.AwaitClusterAgreement(t, m.Server, to.Server)
 	cmd := exec.CommandContext(t.Context(), oracletest.Program(t, "redis-cli"), "--cluster", "reshard", m.Addr,
 		"--cluster-from", m.id, "--cluster-to", to.id, "--cluster-slots", strconv.Itoa(slots), "--cluster-yes",
 		"--cluster-pipeline", "2")
@@ -100,7 +103,6 @@ func (m *member) reshard(t *testing.T, to *member, slots int) <-chan struct{} {
 func TestLogsEndInMigration(t *testing.T) {
 	t.Parallel()
 	const last = crc.Slots - 1
-	v := newViewer(t, oracle.Ours(t))
 	x, y := "{"+crc.SlotTag(99)+"}x", "{"+crc.SlotTag(99)+"}y"
 	for name, c := range map[string]struct {
 		ending func(*script)
@@ -148,7 +150,8 @@ func TestLogsEndInMigration(t *testing.T) {
 			s.sample("b", 2, 100, last, imp)
 		}, counters{x: 2, y: 1}},
 	} {
-		t.Run(name, func(t *testing.T) {
+		tooltest.Case(t, name, func(t *testing.T) {
+			v := newViewer(t, tooltest.Ours(t))
 			s := newClusterScript(t, 100)
 			s.log("a", 5, "MSET "+x+" 1 "+y+" 1")
 			s.sample("a", 1, 0, 99)
@@ -162,44 +165,48 @@ func TestLogsEndInMigration(t *testing.T) {
 // A shard without a backup of some time blocks only its own keys, also those that it got from another shard.
 func TestGapInOneShard(t *testing.T) {
 	t.Parallel()
-	s, v := newClusterScript(t, 100), newViewer(t, oracle.Ours(t))
-	stays, moves := "{"+crc.SlotTag(0)+"}", "{"+crc.SlotTag(99)+"}"
-	s.log("a", 2, "SET "+stays+" 1", "SET "+moves+" 1")
-	s.sample("a", 1, 0, 99)
-	s.log("a", 5, "DEL "+moves)
-	s.sample("a", 1, 0, 98)
-	s.log("b", 5, "RESTORE "+moves+" 0 1")
-	s.sample("b", 2, 99, crc.Slots-1)
-	s.log("a", 60)
-	at := timeFlag(s.at(30))
-	wantRefusalWith(t, v.restore(s.repository, at...), "99-16383")
-	for _, flags := range [][]string{{"--allow-partial"}, {"--match", stays + "*"}} {
-		check(t, v.restore(s.repository, append(flags, at...)...))
-		v.wantCounters(t, counters{stays: 1})
-	}
-	if l := s.list(); l.offers(s.at(30)) || !l.offers(s.at(4)) {
-		t.Errorf("got %+v", l)
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newClusterScript(t, 100), newViewer(t, tooltest.Ours(t))
+		stays, moves := "{"+crc.SlotTag(0)+"}", "{"+crc.SlotTag(99)+"}"
+		s.log("a", 2, "SET "+stays+" 1", "SET "+moves+" 1")
+		s.sample("a", 1, 0, 99)
+		s.log("a", 5, "DEL "+moves)
+		s.sample("a", 1, 0, 98)
+		s.log("b", 5, "RESTORE "+moves+" 0 1")
+		s.sample("b", 2, 99, crc.Slots-1)
+		s.log("a", 60)
+		at := timeFlag(s.at(30))
+		wantRefusalWith(t, v.restore(s.repository, at...), "99-16383")
+		for _, flags := range [][]string{{"--allow-partial"}, {"--match", stays + "*"}} {
+			check(t, v.restore(s.repository, append(flags, at...)...))
+			v.wantCounters(t, counters{stays: 1})
+		}
+		if l := s.list(); l.offers(s.at(30)) || !l.offers(s.at(4)) {
+			t.Errorf("got %+v", l)
+		}
+	})
 }
 
 // A shard that has failed and was replaced is not passed over because of its epoch.
 func TestReplacedShard(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, "a", "failed"), newViewer(t, oracle.Ours(t))
-	s.log("failed", 1, "SET a 1")
-	s.sample("failed", 1, 8192, crc.Slots-1)
-	s.log("a", 60, "SET b 1")
-	s.sample("a", 2, 0, crc.Slots-1)
-	wantRefusalWith(t, v.restore(s.repository), idOf("failed"))
-	check(t, v.restore(s.repository, "--timeline", idOf("failed")))
-	v.wantCounters(t, counters{"a": 1, "b": 1})
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newScript(t, "a", "failed"), newViewer(t, tooltest.Ours(t))
+		s.log("failed", 1, "SET a 1")
+		s.sample("failed", 1, 8192, crc.Slots-1)
+		s.log("a", 60, "SET b 1")
+		s.sample("a", 2, 0, crc.Slots-1)
+		wantRefusalWith(t, v.restore(s.repository), idOf("failed"))
+		check(t, v.restore(s.repository, "--timeline", idOf("failed")))
+		v.wantCounters(t, counters{"a": 1, "b": 1})
+	})
 }
 
 // moveByKey moves the slot of an account that has only its first key.
 func (m *member) moveByKey(t *testing.T, account int, to *member) {
 	key := tagOf(account) + "a"
 	slot := strconv.Itoa(crc.Slot([]byte(key)))
-	oracle.AwaitClusterAgreement(t, m.Server, to.Server)
+	tooltest.AwaitClusterAgreement(t, m.Server, to.Server)
 	to.do(t, "CLUSTER SETSLOT", slot, "IMPORTING", m.id)
 	m.do(t, "CLUSTER SETSLOT", slot, "MIGRATING", to.id)
 	m.do(t, "MIGRATE", to.HostPort(), key, "0 60000")
@@ -210,15 +217,14 @@ func (m *member) moveByKey(t *testing.T, account int, to *member) {
 // The epoch changes while the program is away. Only a slot that has left and returned comes from an earlier position.
 func TestEpochChangesUnobserved(t *testing.T) {
 	t.Parallel()
-	t.Run("by key", func(t *testing.T) { testEpochChangesUnobserved(t, (*member).moveByKey) })
-	t.Run("atomic", func(t *testing.T) { testEpochChangesUnobserved(t, (*member).moveAtomically) })
+	tooltest.Case(t, "by key", func(t *testing.T) { testEpochChangesUnobserved(t, (*member).moveByKey) })
+	tooltest.Case(t, "atomic", func(t *testing.T) { testEpochChangesUnobserved(t, (*member).moveAtomically) })
 }
 
 func testEpochChangesUnobserved(t *testing.T, move func(from *member, t *testing.T, account int, to *member)) {
-	t.Parallel()
-	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
-	a, b := startMember(t, oracle.Ours(t)), startMember(t, oracle.Ours(t))
-	oracletest.FormCluster(t, []string{a.Addr, b.Addr}, nil)
+	r, v := inDirectory(t), newViewer(t, tooltest.Ours(t))
+	a, b := startMember(t, tooltest.Ours(t)), startMember(t, tooltest.Ours(t))
+	tooltest.FormCluster(t, []string{a.Addr, b.Addr}, nil)
 	stays, travels := tagOf(0)+"a", tagOf(1)+"a"
 	p := r.follow(a.Addr)
 	p.awaitLog("following", 2)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -16,9 +15,11 @@ import (
 	"vermilion/internal/base/crc"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/testutil/oracletest"
+	"vermilion/internal/testutil/testclock"
 	format "vermilion/internal/tools/backup/repository"
 	"vermilion/internal/tools/backup/store"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // A script writes a repository by hand, to get logs and timings that servers produce only by chance. Its times are
@@ -140,165 +141,184 @@ func (v *viewer) wantCounters(t *testing.T, want counters) {
 
 func TestFailedCommandFailsRestore(t *testing.T) {
 	t.Parallel()
-	v := newViewer(t, oracle.Ours(t))
-	for want, commands := range map[string][]string{
-		"WRONGTYPE":       {"SET k 1", "MULTI", "LPUSH k 1", "EXEC", "SET later 1"},
-		"unknown command": {"MODULE.WRITE k"},
-	} {
-		s := newScript(t, format.Single)
-		s.log(format.Single, 1, commands...)
-		if err := v.restore(s.repository); !isRefusal(err) || !strings.Contains(err.Error(), want) {
-			t.Errorf("%q: got %v", commands, err)
+	tooltest.Simulate(t, func(t *testing.T) {
+		v := newViewer(t, tooltest.Ours(t))
+		for want, commands := range map[string][]string{
+			"WRONGTYPE":       {"SET k 1", "MULTI", "LPUSH k 1", "EXEC", "SET later 1"},
+			"unknown command": {"MODULE.WRITE k"},
+		} {
+			s := newScript(t, format.Single)
+			s.log(format.Single, 1, commands...)
+			if err := v.restore(s.repository); !isRefusal(err) || !strings.Contains(err.Error(), want) {
+				t.Errorf("%q: got %v", commands, err)
+			}
+			_, err := s.do("verify")
+			wantRefusal(t, "verify", err)
 		}
-		_, err := s.do("verify")
-		wantRefusal(t, "verify", err)
-	}
+	})
 }
 
 // The log shows where a transaction starts, and a restore to a position inside it has none of it.
 func TestPositionInTransaction(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
-	s.log(format.Single, 1, "SET a 1", "PING")
-	start := position{idOf(format.Single), s.tips[format.Single].Offset}
-	s.log(format.Single, 2, "MULTI", "INCR a", "SELECT 3", "RENAMENX x y", "EXEC")
-	s.log(format.Single, 3, "SET y 1")
-	var entry struct {
-		Time                  time.Time
-		Position, Transaction position
-		DB                    int
-	}
-	check(t, json.Unmarshal(s.must("log", "--key", "y", "--until", s.at(2).Format(time.RFC3339Nano), "--json"), &entry))
-	if entry.Transaction != start || entry.DB != 3 || !entry.Time.Equal(s.at(2)) {
-		t.Errorf("got %+v, want the transaction at %s", entry, start)
-	}
-	for range 2 {
-		check(t, v.restore(s.repository, "--before", entry.Position.String()))
-		v.wantCounters(t, counters{"a": 1})
-		entry.Position.offset += 5
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newScript(t, format.Single), newViewer(t, tooltest.Ours(t))
+		s.log(format.Single, 1, "SET a 1", "PING")
+		start := position{idOf(format.Single), s.tips[format.Single].Offset}
+		s.log(format.Single, 2, "MULTI", "INCR a", "SELECT 3", "RENAMENX x y", "EXEC")
+		s.log(format.Single, 3, "SET y 1")
+		var entry struct {
+			Time                  time.Time
+			Position, Transaction position
+			DB                    int
+		}
+		check(t, json.Unmarshal(s.must("log", "--key", "y", "--until", s.at(2).Format(time.RFC3339Nano), "--json"),
+			&entry))
+		if entry.Transaction != start || entry.DB != 3 || !entry.Time.Equal(s.at(2)) {
+			t.Errorf("got %+v, want the transaction at %s", entry, start)
+		}
+		for range 2 {
+			check(t, v.restore(s.repository, "--before", entry.Position.String()))
+			v.wantCounters(t, counters{"a": 1})
+			entry.Position.offset += 5
+		}
+	})
 }
 
 func TestManyDatabases(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
-	s.log(format.Single, 1, "SET moved 1", "SET stays 1", "MOVE moved 100", "SELECT 100", "SET other 2")
-	_, err := s.do("restore", "--target", v.Addr)
-	wantRefusal(t, "restore to a server with 16 databases", err)
-	v.wantCounters(t, counters{})
-	s.into(v, "--db", "100:0")
-	v.wantCounters(t, counters{"moved": 1, "other": 2})
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newScript(t, format.Single), newViewer(t, tooltest.Ours(t))
+		s.log(format.Single, 1, "SET moved 1", "SET stays 1", "MOVE moved 100", "SELECT 100", "SET other 2")
+		_, err := s.do("restore", "--target", v.Addr)
+		wantRefusal(t, "restore to a server with 16 databases", err)
+		v.wantCounters(t, counters{})
+		s.into(v, "--db", "100:0")
+		v.wantCounters(t, counters{"moved": 1, "other": 2})
+	})
 }
 
 func TestDeadlines(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
-	soon, long := s.deadline(1000), strings.Repeat("x", 100)
-	s.log(format.Single, 10, "SET key 1 PXAT "+soon, "SET renewed 1 PXAT "+s.deadline(20), "INCR renewed",
-		"PERSIST renewed", "HSET small f 1 kept 1", "HPEXPIREAT small "+soon+" FIELDS 1 f", "HSET large f "+long,
-		"HPEXPIREAT large "+soon+" FIELDS 1 f", "SADD set m kept", "SPEXPIREAT set "+soon+" MEMBERS 1 m")
-	if r := s.into(v); r.Keys != 5 || r.Expired != 2 {
-		t.Errorf("got %+v, want 5 keys of which 2 have expired", r)
-	}
-	oracle.Want(t, v.c, "0", "EXISTS", "key", "large")
-	oracle.Want(t, v.c, "3", "INCR", "renewed")
-	oracle.Want(t, v.c, "0", "HEXISTS", "small", "f")
-
-	wantShifted := func() {
-		t.Helper()
-		for _, command := range []string{
-			"TTL key", "HTTL small FIELDS 1 f", "HTTL large FIELDS 1 f", "STTL set MEMBERS 1 m",
-		} {
-			reply := v.c.Must(t, strings.Fields(command)...)
-			if len(reply.Elems) > 0 {
-				reply = reply.Elems[0]
-			}
-			if ttl, _ := reply.Int(); ttl < 600 || ttl > 990 {
-				t.Errorf("%s: got %d, want nearly 990", command, ttl)
-			}
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newScript(t, format.Single), newViewer(t, tooltest.Ours(t))
+		soon, long := s.deadline(1000), strings.Repeat("x", 100)
+		s.log(format.Single, 10, "SET key 1 PXAT "+soon, "SET renewed 1 PXAT "+s.deadline(20), "INCR renewed",
+			"PERSIST renewed", "HSET small f 1 kept 1", "HPEXPIREAT small "+soon+" FIELDS 1 f", "HSET large f "+long,
+			"HPEXPIREAT large "+soon+" FIELDS 1 f", "SADD set m kept", "SPEXPIREAT set "+soon+" MEMBERS 1 m")
+		if r := s.into(v); r.Keys != 5 || r.Expired != 2 {
+			t.Errorf("got %+v, want 5 keys of which 2 have expired", r)
 		}
-		oracle.Want(t, v.c, "-1", "HPERSIST", "small", "FIELDS", "1", "kept")
-		oracle.Want(t, v.c, "2", "SCARD", "set")
-	}
-	if r := s.into(v, "--shift-ttl", "--replace"); r.Expired != 0 {
-		t.Errorf("got %+v", r)
-	}
-	wantShifted()
-	check(t, v.restore(s.repository, "--shift-ttl"))
-	wantShifted()
+		oracle.Want(t, v.c, "0", "EXISTS", "key", "large")
+		oracle.Want(t, v.c, "3", "INCR", "renewed")
+		oracle.Want(t, v.c, "0", "HEXISTS", "small", "f")
+
+		wantShifted := func() {
+			t.Helper()
+			for _, command := range []string{
+				"TTL key", "HTTL small FIELDS 1 f", "HTTL large FIELDS 1 f", "STTL set MEMBERS 1 m",
+			} {
+				reply := v.c.Must(t, strings.Fields(command)...)
+				if len(reply.Elems) > 0 {
+					reply = reply.Elems[0]
+				}
+				if ttl, _ := reply.Int(); ttl < 600 || ttl > 990 {
+					t.Errorf("%s: got %d, want nearly 990", command, ttl)
+				}
+			}
+			oracle.Want(t, v.c, "-1", "HPERSIST", "small", "FIELDS", "1", "kept")
+			oracle.Want(t, v.c, "2", "SCARD", "set")
+		}
+		if r := s.into(v, "--shift-ttl", "--replace"); r.Expired != 0 {
+			t.Errorf("got %+v", r)
+		}
+		wantShifted()
+		check(t, v.restore(s.repository, "--shift-ttl"))
+		wantShifted()
+	})
 }
 
 // A restore has the entries of its time, and the server that loads it reports the keys that have expired since.
 func TestExpiryStreams(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
-	s.log(format.Single, 10, "XGROUP CREATE __expired__:k g 0 MKSTREAM", "SET k1 a PXAT "+s.deadline(15),
-		"SET k2 b PXAT "+s.deadline(1000))
-	s.log(format.Single, 20, "MULTI", "DEL k1", "XADD __expired__:k 1-1 key k1 type string value a", "EXEC")
-	v.c.Must(t, "DEBUG", "SET-ACTIVE-EXPIRE", "0")
-	check(t, v.restore(s.repository))
-	oracle.Want(t, v.c, "1", "XLEN", "__expired__:k")
-	oracle.Want(t, v.c, "0", "EXISTS", "k1", "k2")
-	oracle.Want(t, v.c, "2", "XLEN", "__expired__:k")
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newScript(t, format.Single), newViewer(t, tooltest.Ours(t))
+		s.log(format.Single, 10, "XGROUP CREATE __expired__:k g 0 MKSTREAM", "SET k1 a PXAT "+s.deadline(15),
+			"SET k2 b PXAT "+s.deadline(1000))
+		s.log(format.Single, 20, "MULTI", "DEL k1", "XADD __expired__:k 1-1 key k1 type string value a", "EXEC")
+		v.c.Must(t, "DEBUG", "SET-ACTIVE-EXPIRE", "0")
+		check(t, v.restore(s.repository))
+		oracle.Want(t, v.c, "1", "XLEN", "__expired__:k")
+		oracle.Want(t, v.c, "0", "EXISTS", "k1", "k2")
+		oracle.Want(t, v.c, "2", "XLEN", "__expired__:k")
+	})
 }
 
 // Slots that a Redis or Valkey master has deleted as a whole do not come back with the slot.
 func TestSlotsDeletedAsAWhole(t *testing.T) {
 	t.Parallel()
-	s, v := newClusterScript(t, 100), newViewer(t, oracle.Ours(t))
-	tag := func(slot int) string { return "{" + crc.SlotTag(slot) + "}" }
-	s.log("a", 1, "SET "+tag(1)+"old 1", "SET "+tag(2)+"old 1", "SET "+tag(3)+"old 1", "SET "+tag(4)+"kept 1",
-		"CLUSTER SYNCSLOTS CONF ASM-TASK x", "TRIMSLOTS RANGES 1 1 1", "MULTI", "CLUSTER FLUSHSLOT 2",
-		"INCR "+tag(2)+"old", "EXEC", "SFLUSH 3 3 SYNC", "SET "+tag(100)+"partial 1")
-	s.sample("a", 1, 0, 99)
-	check(t, v.restore(s.repository))
-	v.wantCounters(t, counters{tag(2) + "old": 1, tag(4) + "kept": 1})
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newClusterScript(t, 100), newViewer(t, tooltest.Ours(t))
+		tag := func(slot int) string { return "{" + crc.SlotTag(slot) + "}" }
+		s.log("a", 1, "SET "+tag(1)+"old 1", "SET "+tag(2)+"old 1", "SET "+tag(3)+"old 1", "SET "+tag(4)+"kept 1",
+			"CLUSTER SYNCSLOTS CONF ASM-TASK x", "TRIMSLOTS RANGES 1 1 1", "MULTI", "CLUSTER FLUSHSLOT 2",
+			"INCR "+tag(2)+"old", "EXEC", "SFLUSH 3 3 SYNC", "SET "+tag(100)+"partial 1")
+		s.sample("a", 1, 0, 99)
+		check(t, v.restore(s.repository))
+		v.wantCounters(t, counters{tag(2) + "old": 1, tag(4) + "kept": 1})
+	})
 }
 
 // A FLUSHALL that was sent to each shard is undone with one position for each.
 func TestPositionsOfShards(t *testing.T) {
 	t.Parallel()
-	s, v := newClusterScript(t, 8192), newViewer(t, oracle.Ours(t))
-	var flags []string
-	for shard, key := range map[string]string{"a": "b", "b": "a"} {
-		s.log(shard, 1, "SET "+key+" 1")
-		flags = append(flags, "--before", position{idOf(shard), s.tips[shard].Offset}.String())
-		s.log(shard, 2, "FLUSHALL")
-	}
-	for _, n := range []int{2, 4} {
-		check(t, v.restore(s.repository, flags[:n]...))
-		v.wantCounters(t, counters{"a": 1, "b": 1})
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newClusterScript(t, 8192), newViewer(t, tooltest.Ours(t))
+		var flags []string
+		for shard, key := range map[string]string{"a": "b", "b": "a"} {
+			s.log(shard, 1, "SET "+key+" 1")
+			flags = append(flags, "--before", position{idOf(shard), s.tips[shard].Offset}.String())
+			s.log(shard, 2, "FLUSHALL")
+		}
+		for _, n := range []int{2, 4} {
+			check(t, v.restore(s.repository, flags[:n]...))
+			v.wantCounters(t, counters{"a": 1, "b": 1})
+		}
+	})
 }
 
 // A function or an index that differs in the target keeps the restore from writing anything.
 func TestTargetHasOtherDefinitions(t *testing.T) {
 	t.Parallel()
-	r, source, v := inDirectory(t), serve(t, oracle.Ours(t)), newViewer(t, oracle.Ours(t))
-	define := func(c *oracle.Client, name string) {
-		c.Must(t, "FUNCTION", "LOAD", "#!lua name=f\nredis.register_function('f', function() return '"+name+"' end)")
-		c.Must(t, "FT.CREATE", "index", "TEMPORARY", "9000", "SCHEMA", name, "TAG")
-	}
-	define(source.Client(t), "old")
-	define(v.c, "new")
-	p := r.follow(source.Addr)
-	r.awaitBase(1)
-	r.record(source, "SET key 1")
-	p.stop()
-	_, err := r.do("restore", "--target", v.Addr)
-	if !isRefusal(err) || !strings.Contains(err.Error(), `library "f"`) ||
-		!strings.Contains(err.Error(), `index "index"`) {
-		t.Errorf("got %v", err)
-	}
-	oracle.Want(t, v.c, "0", "DBSIZE")
-	r.must("restore", "--target", v.Addr, "--replace")
-	oracle.Want(t, v.c, "1", "DBSIZE")
-	v.c.Must(t, "DEL", "key")
-	r.must("restore", "--target", v.Addr) // now they are equal
+	tooltest.Simulate(t, func(t *testing.T) {
+		r, source, v := inDirectory(t), serve(t, tooltest.Ours(t)), newViewer(t, tooltest.Ours(t))
+		define := func(c *oracle.Client, name string) {
+			c.Must(t, "FUNCTION", "LOAD",
+				"#!lua name=f\nredis.register_function('f', function() return '"+name+"' end)")
+			c.Must(t, "FT.CREATE", "index", "TEMPORARY", "9000", "SCHEMA", name, "TAG")
+		}
+		define(source.Client(t), "old")
+		define(v.c, "new")
+		p := r.follow(source.Addr)
+		r.awaitBase(1)
+		r.record(source, "SET key 1")
+		p.stop()
+		_, err := r.do("restore", "--target", v.Addr)
+		if !isRefusal(err) || !strings.Contains(err.Error(), `library "f"`) ||
+			!strings.Contains(err.Error(), `index "index"`) {
+			t.Errorf("got %v", err)
+		}
+		oracle.Want(t, v.c, "0", "DBSIZE")
+		r.must("restore", "--target", v.Addr, "--replace")
+		oracle.Want(t, v.c, "1", "DBSIZE")
+		v.c.Must(t, "DEL", "key")
+		r.must("restore", "--target", v.Addr) // now they are equal
+	})
 }
 
 // Redis and Valkey load the file that is restored from their backup.
 func TestOutputLoadsInSource(t *testing.T) {
+	testclock.Real(t)
 	t.Parallel()
 	for _, server := range []string{oracletest.Redis8, oracletest.Valkey9} {
 		t.Run(server, func(t *testing.T) {
@@ -315,7 +335,7 @@ func TestOutputLoadsInSource(t *testing.T) {
 			}
 			r.awaitStored(positionOf(t, c))
 			p.stop()
-			digest, path := c.Digest(t), filepath.Join(s.Dir, "dump.rdb")
+			digest, path := c.Digest(t), s.Export("dump.rdb")
 			for _, flags := range [][]string{nil, {"--shift-ttl"}} {
 				os.Remove(path)
 				r.must("restore", slices.Concat(flags, []string{"--output", path})...)
@@ -333,34 +353,37 @@ func TestOutputLoadsInSource(t *testing.T) {
 
 func TestOutputToStdout(t *testing.T) {
 	t.Parallel()
-	s, v := newScript(t, format.Single), newViewer(t, oracle.Ours(t))
-	s.log(format.Single, 1, "SET a 1")
-	file := s.must("restore", "--output", "-")
-	if !bytes.HasPrefix(file, []byte("REDIS")) || bytes.Contains(file, []byte("Restored")) {
-		t.Fatalf("got %q, want only an RDB file", file)
-	}
-	check(t, os.WriteFile(filepath.Join(v.Dir, "dump.rdb"), file, 0o600))
-	v.c.Must(t, "DEBUG", "RELOAD", "NOSAVE")
-	v.wantCounters(t, counters{"a": 1})
+	tooltest.Simulate(t, func(t *testing.T) {
+		s, v := newScript(t, format.Single), newViewer(t, tooltest.Ours(t))
+		s.log(format.Single, 1, "SET a 1")
+		file := s.must("restore", "--output", "-")
+		if !bytes.HasPrefix(file, []byte("REDIS")) || bytes.Contains(file, []byte("Restored")) {
+			t.Fatalf("got %q, want only an RDB file", file)
+		}
+		v.load(t, file)
+		v.wantCounters(t, counters{"a": 1})
 
-	s.log(format.Single, 2, "LPUSH a 1")
-	if out, err := s.do("restore", "--output", "-"); !isRefusal(err) || len(out) > 0 {
-		t.Errorf("a restore that must fail has written %q: %v", out, err)
-	}
+		s.log(format.Single, 2, "LPUSH a 1")
+		if out, err := s.do("restore", "--output", "-"); !isRefusal(err) || len(out) > 0 {
+			t.Errorf("a restore that must fail has written %q: %v", out, err)
+		}
+	})
 }
 
 func TestRestoreAdoptsCompressionFromTheLog(t *testing.T) {
 	t.Parallel()
-	bin := oracle.Ours(t)
-	bin.Compresses = false
-	s, v, value := newScript(t, format.Single), newViewer(t, bin), strings.Repeat("compressible", 20)
-	s.log(format.Single, 1, "REPLCONF capa vermilion:value-compression:yes", "SET k "+value)
-	if file := s.must("restore", "--output", "-"); rdb.PeekAux(file)[rdb.AuxCompression] == "" {
-		t.Error("the file does not record value-compression")
-	}
-	s.into(v)
-	oracle.Want(t, v.c, value, "GET", "k")
-	if setting := v.c.Must(t, "CONFIG", "GET", "value-compression"); string(setting.Elems[1].Text) != "yes" {
-		t.Errorf("the target has %s", setting)
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		bin := tooltest.Ours(t)
+		bin.Compresses = false
+		s, v, value := newScript(t, format.Single), newViewer(t, bin), strings.Repeat("compressible", 20)
+		s.log(format.Single, 1, "REPLCONF capa vermilion:value-compression:yes", "SET k "+value)
+		if file := s.must("restore", "--output", "-"); rdb.PeekAux(file)[rdb.AuxCompression] == "" {
+			t.Error("the file does not record value-compression")
+		}
+		s.into(v)
+		oracle.Want(t, v.c, value, "GET", "k")
+		if setting := v.c.Must(t, "CONFIG", "GET", "value-compression"); string(setting.Elems[1].Text) != "yes" {
+			t.Errorf("the target has %s", setting)
+		}
+	})
 }

@@ -16,14 +16,20 @@ import (
 	"testing"
 
 	"vermilion/internal/testutil/s3test"
-	"vermilion/test/oracle"
+	"vermilion/internal/testutil/testclock"
+	"vermilion/test/tooltest"
 )
 
 func TestS3(t *testing.T) {
-	playCampaign(t, "ours", startPair, inS3(t, httptest.NewServer).encrypted())
+	testclock.Real(t)
+	t.Parallel()
+	playCampaign(t, tooltest.Ours(t), startPair, inS3(t, httptest.NewServer).encrypted())
 }
+
 func TestS3OverHTTPS(t *testing.T) {
-	playCampaign(t, "ours", startPair, inS3(t, httptest.NewTLSServer))
+	testclock.Real(t)
+	t.Parallel()
+	playCampaign(t, tooltest.Ours(t), startPair, inS3(t, httptest.NewTLSServer))
 }
 
 // A bucket is an S3 server that clients reach through proxies.
@@ -91,8 +97,9 @@ func inS3(t *testing.T, listen func(http.Handler) *httptest.Server) *repository 
 
 // A program that may not delete records without errors, and leaves the pruning to one that may.
 func TestS3WithoutDeleting(t *testing.T) {
+	testclock.Real(t)
 	t.Parallel()
-	b, s := startBucket(t), serve(t, oracle.Ours(t))
+	b, s := startBucket(t), serve(t, tooltest.Ours(t))
 	repo := b.repository(t)
 	repo.readEnv = b.Env
 	repo.writeEnv = b.through(t, httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -114,5 +121,5 @@ func TestS3WithoutDeleting(t *testing.T) {
 	if bases := repo.bases(); len(bases) != 1 {
 		t.Errorf("got the bases %q", bases)
 	}
-	newViewer(t, oracle.Ours(t)).wantLatest(repo, m)
+	newViewer(t, tooltest.Ours(t)).wantLatest(repo, m)
 }

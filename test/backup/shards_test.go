@@ -11,30 +11,26 @@ import (
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/internal/tools/backup/archive"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // A shard joins a cluster, receives slots atomically and key by key, returns them and leaves. The program runs with the
 // documented privileges.
 func TestShardJoinsAndLeaves(t *testing.T) {
 	t.Parallel()
-	for _, server := range []string{"ours", oracletest.Redis88, oracletest.Valkey9} {
-		t.Run(server, func(t *testing.T) {
-			t.Parallel()
-			testShardJoinsAndLeaves(t, oracle.Named(t, server))
-		})
-	}
+	tooltest.OnEach(t, []string{"ours", oracletest.Redis88, oracletest.Valkey9}, testShardJoinsAndLeaves)
 }
 
 // A member is a master in a cluster.
 type member struct {
-	*oracle.Server
+	*tooltest.Server
 	c           *oracle.Client
 	id, busPort string
 }
 
 func startMember(t *testing.T, bin oracle.Binary) *member {
-	m := &member{busPort: freePort(t)}
-	m.Server = serveMortal(t, bin, "--cluster-enabled", "yes", "--cluster-port", m.busPort,
+	m := &member{busPort: tooltest.FreePort(t)}
+	m.Server = serve(t, bin, "--cluster-enabled", "yes", "--cluster-port", m.busPort,
 		"--cluster-allow-replica-migration", "no")
 	m.c = m.Client(t)
 	privileges := replicaPrivileges
@@ -55,14 +51,14 @@ func (m *member) do(t *testing.T, words ...string) oracle.Reply {
 // moveAtomically moves the slot of an account, and waits until the source has deleted its keys.
 func (m *member) moveAtomically(t *testing.T, account int, to *member) {
 	slot := strconv.Itoa(slotOf(account))
-	oracle.AwaitClusterAgreement(t, m.Server, to.Server)
+	tooltest.AwaitClusterAgreement(t, m.Server, to.Server)
 	const busy = "in progress|already|overlapping" // the previous migration is still ending
 	if m.Name == oracletest.Redis88 {
 		to.c.AwaitAccepted(t, busy, "CLUSTER", "MIGRATION", "IMPORT", slot, slot)
 	} else {
 		m.c.AwaitAccepted(t, busy, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", slot, slot, "NODE", to.id)
 	}
-	oracle.Eventually(t, "the migration", func() bool {
+	tooltest.Eventually(t, "the migration", func() bool {
 		if jobs, _ := m.c.Do("CLUSTER", "GETSLOTMIGRATIONS"); strings.Contains(jobs.String(), `"failed"`) {
 			t.Fatalf("the migration has failed: %s", jobs.Raw)
 		}
@@ -72,9 +68,9 @@ func (m *member) moveAtomically(t *testing.T, account int, to *member) {
 }
 
 func testShardJoinsAndLeaves(t *testing.T, bin oracle.Binary) {
-	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
+	r, v := inDirectory(t), newViewer(t, tooltest.Ours(t))
 	old, added := startMember(t, bin), startMember(t, bin)
-	oracletest.FormCluster(t, []string{old.Addr}, nil)
+	tooltest.FormCluster(t, []string{old.Addr}, nil)
 	want := counters{}
 	increment := func(m *member, key string) { want[key], _ = m.do(t, "INCR", key).Int() }
 	verify := func(step string, members ...*member) {
@@ -83,7 +79,7 @@ func testShardJoinsAndLeaves(t *testing.T, bin oracle.Binary) {
 			r.awaitStored(positionOf(t, m.c))
 		}
 		// The end of a migration may be restored to a moment earlier, until the next segments are stored.
-		oracle.Eventually(t, "the state after "+step, func() bool {
+		tooltest.Eventually(t, "the state after "+step, func() bool {
 			check(t, v.restore(r))
 			return maps.Equal(counters{}.read(t, v.c), want)
 		})
@@ -96,7 +92,7 @@ func testShardJoinsAndLeaves(t *testing.T, bin oracle.Binary) {
 	r.awaitBase(1)
 
 	old.do(t, "CLUSTER MEET", added.HostPort(), added.busPort)
-	oracle.Eventually(t, "that the new node has joined", func() bool {
+	tooltest.Eventually(t, "that the new node has joined", func() bool {
 		return strings.Contains(string(added.do(t, "CLUSTER INFO").Text), "cluster_state:ok") &&
 			strings.Contains(string(old.do(t, "CLUSTER NODES").Text), added.id)
 	})
@@ -125,7 +121,7 @@ func testShardJoinsAndLeaves(t *testing.T, bin oracle.Binary) {
 	}
 	// The program must hear from the node itself that it has no slots left.
 	added.do(t, "CONFIG RESETSTAT")
-	oracle.Eventually(t, "that the program asks", func() bool {
+	tooltest.Eventually(t, "that the program asks", func() bool {
 		return regexp.MustCompile(`nodes:calls=([4-9]|\d\d)`).Match(added.do(t, "INFO commandstats").Text)
 	})
 	added.Kill()

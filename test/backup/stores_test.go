@@ -16,7 +16,8 @@ import (
 
 	"vermilion/internal/testutil/certtest"
 	"vermilion/internal/testutil/s3test"
-	"vermilion/test/oracle"
+	"vermilion/internal/testutil/testclock"
+	"vermilion/test/tooltest"
 )
 
 func inFake(t *testing.T, rules s3test.Rules) (*repository, *s3test.Fake) {
@@ -50,6 +51,7 @@ func hiccups() func(operation, key string) s3test.Fault {
 // Under each rule that a store publishes, and with faults, the program stores bases of several parts with one snapshot
 // each, prunes, and restores.
 func TestRulesOfStores(t *testing.T) {
+	testclock.Real(t)
 	for name, c := range map[string]struct {
 		rules     s3test.Rules
 		hasFaults bool
@@ -65,7 +67,7 @@ func TestRulesOfStores(t *testing.T) {
 			if c.hasFaults {
 				fake.Inject(hiccups())
 			}
-			s := serve(t, oracle.Ours(t))
+			s := serve(t, tooltest.Ours(t))
 			client, value := s.Client(t), make([]byte, 1<<17) // a checkpoint deletes large values
 			for i := range 140 {
 				rand.Read(value)
@@ -76,9 +78,7 @@ func TestRulesOfStores(t *testing.T) {
 			r.record(s, "SET k 1")
 			p.stop()
 			first := basesIn(fake)
-			base := oracle.ToolCommand(t, "redis-backup", "base", s.Addr, r.writeTo)
-			base.Env = append(os.Environ(), r.writeEnv...)
-			if out, err := base.CombinedOutput(); err != nil {
+			if out, err := r.once("base", s.Addr); err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
 			p.start()
@@ -100,7 +100,7 @@ func TestRulesOfStores(t *testing.T) {
 			if left := basesIn(fake); len(left) != 1 || left[0] == first[0] {
 				t.Errorf("pruning leaves the bases %q", left)
 			}
-			newViewer(t, oracle.Ours(t)).wantLatest(r, m)
+			newViewer(t, tooltest.Ours(t)).wantLatest(r, m)
 		})
 	}
 }
@@ -108,17 +108,8 @@ func TestRulesOfStores(t *testing.T) {
 // claimingMemory returns the address of a relay that replaces used-mem in the snapshots of a server. The header of a
 // snapshot is not split between reads, because the server writes it at once.
 func claimingMemory(t *testing.T, address, used string) string {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
-	t.Cleanup(func() { l.Close() })
 	const field, int32Tag = "used-mem", "\xc2"
-	relay := func(program net.Conn) {
-		defer program.Close()
-		server, err := net.Dial("tcp", address)
-		if err != nil {
-			return
-		}
-		defer server.Close()
+	return tooltest.Relay(t, address, func(program, server net.Conn) {
 		go io.Copy(server, program)
 		buffer := make([]byte, 1<<20)
 		for n, err := server.Read(buffer); err == nil; n, err = server.Read(buffer) {
@@ -128,21 +119,16 @@ func claimingMemory(t *testing.T, address, used string) string {
 			}
 			program.Write(data)
 		}
-	}
-	go func() {
-		for program, err := l.Accept(); err == nil; program, err = l.Accept() {
-			go relay(program)
-		}
-	}()
-	return l.Addr().String()
+	})
 }
 
 // The parts of a base are large enough for the memory that the source reports.
 func TestPartsFitTheSource(t *testing.T) {
+	testclock.Real(t)
 	t.Parallel()
 	r, fake := inFake(t, s3test.Rules{})
 	const claimed = 10e9
-	s := serve(t, oracle.Ours(t))
+	s := serve(t, tooltest.Ours(t))
 	value := make([]byte, 24<<20)
 	rand.Read(value)
 	s.Client(t).Must(t, "SET", "k", string(value))
@@ -154,46 +140,50 @@ func TestPartsFitTheSource(t *testing.T) {
 
 func TestKeysAreTriedFirst(t *testing.T) {
 	t.Parallel()
-	r, s := inDirectory(t).encrypted(), serve(t, oracle.Ours(t))
-	p := r.follow(s.Addr)
-	r.awaitBase(1)
-	p.stop()
-	before := r.must("configure")
-	postQuantum, err := age.GenerateHybridIdentity()
-	check(t, err)
-	_, err = r.do("configure", "--recipient", r.recipient, "--recipient", postQuantum.Recipient().String())
-	wantRefusalWith(t, err, "cannot encrypt to the recipients")
-	if after := r.must("configure"); string(after) != string(before) {
-		t.Errorf("the configuration has become %s", after)
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		r, s := inDirectory(t).encrypted(), serve(t, tooltest.Ours(t))
+		p := r.follow(s.Addr)
+		r.awaitBase(1)
+		p.stop()
+		before := r.must("configure")
+		postQuantum, err := age.GenerateHybridIdentity()
+		check(t, err)
+		_, err = r.do("configure", "--recipient", r.recipient, "--recipient", postQuantum.Recipient().String())
+		wantRefusalWith(t, err, "cannot encrypt to the recipients")
+		if after := r.must("configure"); string(after) != string(before) {
+			t.Errorf("the configuration has become %s", after)
+		}
+	})
 }
 
 // The program has connected before the certificates and the password change, and must connect again.
 func TestRotatedCredentials(t *testing.T) {
 	t.Parallel()
-	ca, cert, key, password := fileWith(t, ""), fileWith(t, ""), fileWith(t, ""), fileWith(t, "first")
-	issue := func() {
-		authority := certtest.NewAuthority(t)
-		pair := authority.Issue("node")
-		check(t, os.Rename(authority.File, ca))
-		check(t, os.Rename(pair.Cert, cert))
-		check(t, os.Rename(pair.Key, key))
-	}
-	issue()
-	port := freePort(t)
-	s := serve(t, oracle.Ours(t), "--tls-port", port, "--tls-ca-cert-file", ca, "--tls-cert-file", cert,
-		"--tls-key-file", key)
-	c := s.Client(t)
-	c.Must(t, "ACL", "SETUSER", "backup", "on", ">first", "+@all")
-	r := inDirectory(t)
-	r.follow("rediss://127.0.0.1:"+port, "--cacert", ca, "--cert", cert, "--key", key, "--user", "backup",
-		"--password-file", password)
-	r.awaitBase(1)
+	tooltest.Simulate(t, func(t *testing.T) {
+		ca, cert, key, password := fileWith(t, ""), fileWith(t, ""), fileWith(t, ""), fileWith(t, "first")
+		issue := func() {
+			authority := certtest.NewAuthority(t)
+			pair := authority.IssueForHosts(serverName)
+			check(t, os.Rename(authority.File, ca))
+			check(t, os.Rename(pair.Cert, cert))
+			check(t, os.Rename(pair.Key, key))
+		}
+		issue()
+		port := tooltest.FreePort(t)
+		s := serve(t, tooltest.Ours(t), "--tls-port", port, "--tls-ca-cert-file", ca, "--tls-cert-file", cert,
+			"--tls-key-file", key)
+		c := s.Client(t)
+		c.Must(t, "ACL", "SETUSER", "backup", "on", ">first", "+@all")
+		r := inDirectory(t)
+		r.follow("rediss://"+s.Node.IP()+":"+port, "--cacert", ca, "--cert", cert, "--key", key, "--sni", serverName,
+			"--user", "backup", "--password-file", password)
+		r.awaitBase(1)
 
-	issue()
-	check(t, os.WriteFile(password, []byte("second"), 0o600))
-	c.Must(t, "CONFIG", "SET", "tls-cert-file", cert, "tls-key-file", key)
-	c.Must(t, "ACL", "SETUSER", "backup", "resetpass", ">second")
-	c.Must(t, "CLIENT", "KILL", "USER", "backup")
-	r.record(s, "SET k 1")
+		issue()
+		check(t, os.WriteFile(password, []byte("second"), 0o600))
+		c.Must(t, "CONFIG", "SET", "tls-cert-file", cert, "tls-key-file", key)
+		c.Must(t, "ACL", "SETUSER", "backup", "resetpass", ">second")
+		c.Must(t, "CLIENT", "KILL", "USER", "backup")
+		r.record(s, "SET k 1")
+	})
 }

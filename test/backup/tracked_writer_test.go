@@ -11,9 +11,11 @@ import (
 	"time"
 
 	"vermilion/internal/base/crc"
+	"vermilion/internal/base/simtime"
 	"vermilion/internal/tools/remote"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // A trackedWriter writes to a Raft group or a durable cluster, and knows which values each key has had, and when. The
@@ -23,9 +25,10 @@ type trackedWriter struct {
 	keys  int
 	nodes []string // the addresses of all nodes that may ever serve keys
 
-	mu     sync.Mutex // held for each batch of writes
+	mu     simtime.Mutex // held for each batch of writes
 	writes []trackedWrite
 	owners [crc.Slots]string // the last known address for each slot
+	server *remote.Server
 	conns  map[string]*remote.Conn
 	rng    *rand.Rand
 }
@@ -39,9 +42,12 @@ type trackedWrite struct {
 func keyName(key int) string { return "key:" + strconv.Itoa(key) }
 func keySlot(key int) int    { return crc.Slot([]byte(keyName(key))) }
 
+// anyServer returns a means to connect to any server of the test that has no password.
+func anyServer(t *testing.T) *remote.Server { return &remote.Server{DialTCP: tooltest.Dialer(t)} }
+
 func newTrackedWriter(t *testing.T, keys int, groups ...*grouptest.Group) *trackedWriter {
 	l := &trackedWriter{t: t, keys: keys, writes: []trackedWrite{{}}, conns: map[string]*remote.Conn{}}
-	l.rng = rand.New(rand.NewPCG(1, 2))
+	l.server, l.rng = anyServer(t), rand.New(rand.NewPCG(1, 2))
 	for _, g := range groups {
 		for _, n := range g.Nodes {
 			l.nodes = append(l.nodes, n.Addr)
@@ -63,7 +69,7 @@ func (l *trackedWriter) fill() {
 		for key := first; key < min(first+batchSize, l.keys); key++ {
 			pending = append(pending, key)
 		}
-		oracle.Eventually(l.t, "that the keys are created", func() bool {
+		tooltest.Eventually(l.t, "that the keys are created", func() bool {
 			acked := l.set(pending, func(int) int { return 0 })
 			pending = slices.DeleteFunc(pending, func(key int) bool { return acked[key] })
 			return len(pending) == 0
@@ -94,7 +100,7 @@ func (l *trackedWriter) set(keys []int, value func(key int) int) (acked map[int]
 func (l *trackedWriter) setOn(host string, keys []int, value func(key int) int, acked map[int]bool) (err error) {
 	c := l.conns[host]
 	if c == nil {
-		if c, err = new(remote.Server).Dial(host); err != nil {
+		if c, err = l.server.Dial(host); err != nil {
 			return err
 		}
 		l.conns[host] = c
@@ -163,7 +169,7 @@ func (l *trackedWriter) writeBatch() {
 // awaitWrites waits until some more writes have succeeded.
 func (l *trackedWriter) awaitWrites() {
 	since := time.Now()
-	oracle.Eventually(l.t, "further writes", func() bool {
+	tooltest.Eventually(l.t, "further writes", func() bool {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		count := 0

@@ -11,6 +11,7 @@ import (
 	"vermilion/internal/net/relay"
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // A slot moves while the program is away, and its new owner accepts writes until a FLUSHALL. No sample shows the move,
@@ -18,23 +19,23 @@ import (
 func TestSlotMovesUnobserved(t *testing.T) {
 	t.Parallel()
 	for _, server := range []string{"ours", oracletest.Redis88, oracletest.Valkey9} {
-		t.Run("atomically on "+server, func(t *testing.T) {
-			u := startUnobserved(t, oracle.Named(t, server))
+		tooltest.CaseOn(t, "atomically on "+server, server, func(t *testing.T, bin oracle.Binary) {
+			u := startUnobserved(t, bin)
 			u.from.moveAtomically(t, 1, u.to)
 			u.to.do(t, "DEL", tagOf(1)+"b")
 			u.flush()
 			u.wantBeforeFlush(counters{tagOf(1) + "a": 1, tagOf(1) + "new": 1})
 		})
 	}
-	t.Run("by key", func(t *testing.T) {
-		u := startUnobserved(t, oracle.Ours(t))
+	tooltest.Case(t, "by key", func(t *testing.T) {
+		u := startUnobserved(t, tooltest.Ours(t))
 		u.from.do(t, "DEL", tagOf(1)+"b")
 		u.from.moveByKey(t, 1, u.to)
 		u.flush()
 		u.wantBeforeFlush(counters{tagOf(1) + "a": 1, tagOf(1) + "new": 1})
 	})
-	t.Run("halfway", func(t *testing.T) {
-		u := startUnobserved(t, oracle.Ours(t))
+	tooltest.Case(t, "halfway", func(t *testing.T) {
+		u := startUnobserved(t, tooltest.Ours(t))
 		slot := strconv.Itoa(slotOf(1))
 		u.to.do(t, "CLUSTER SETSLOT", slot, "IMPORTING", u.from.id)
 		u.from.do(t, "CLUSTER SETSLOT", slot, "MIGRATING", u.to.id)
@@ -54,15 +55,14 @@ type unobserved struct {
 }
 
 func startUnobserved(t *testing.T, bin oracle.Binary) *unobserved {
-	t.Parallel()
 	u := &unobserved{from: startMember(t, bin), to: startMember(t, bin)}
-	oracletest.FormCluster(t, []string{u.from.Addr, u.to.Addr}, nil)
+	tooltest.FormCluster(t, []string{u.from.Addr, u.to.Addr}, nil)
 	u.program = inDirectory(t).follow(u.from.Addr)
 	u.awaitLog("following", 2)
 	u.from.do(t, "MSET", tagOf(1)+"a 1", tagOf(1)+"b 1")
 	u.awaitStored(positionOf(t, u.from.c))
 	u.stop()
-	oracle.AwaitClusterAgreement(t, u.from.Server, u.to.Server)
+	tooltest.AwaitClusterAgreement(t, u.from.Server, u.to.Server)
 	return u
 }
 
@@ -77,11 +77,11 @@ func (u *unobserved) flush() {
 }
 
 func (u *unobserved) wantBeforeFlush(want counters) {
-	oracle.AwaitClusterAgreement(u.t, u.from.Server, u.to.Server)
+	tooltest.AwaitClusterAgreement(u.t, u.from.Server, u.to.Server)
 	u.start()
 	u.awaitLog("following", 4)
 	u.stop()
-	v := newViewer(u.t, oracle.Ours(u.t))
+	v := newViewer(u.t, tooltest.Ours(u.t))
 	check(u.t, v.restore(u.repository, "--before", strings.Join(u.flushes, ",")))
 	v.wantCounters(u.t, want)
 }
@@ -93,15 +93,15 @@ type forwarder struct {
 	used    atomic.Bool
 }
 
-func newForwarder(t *testing.T, target string) *forwarder {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
+// newForwarder opens another port on the machine of a member, which at first leads to that member.
+func newForwarder(t *testing.T, m *member) *forwarder {
+	l, dial := m.Node.Listen(m.Node.IP()+":0"), tooltest.Dialer(t)
 	t.Cleanup(func() { l.Close() })
 	f := &forwarder{address: l.Addr().String()}
-	f.target.Store(&target)
+	f.target.Store(&m.Addr)
 	go relay.Relay{Dial: func(netip.Addr) (net.Conn, error) {
 		f.used.Store(true)
-		return net.Dial("tcp", *f.target.Load())
+		return dial(*f.target.Load())
 	}}.Serve(l)
 	return f
 }
@@ -116,34 +116,37 @@ func (m *member) announce(t *testing.T, address string) {
 // and finds its own cluster again through the address of the source.
 func TestClusterChangesAddresses(t *testing.T) {
 	t.Parallel()
-	r, v := inDirectory(t), newViewer(t, oracle.Ours(t))
-	a, b, stranger := startMember(t, oracle.Ours(t)), startMember(t, oracle.Ours(t)), startMember(t, oracle.Ours(t))
-	old := map[*member]*forwarder{a: newForwarder(t, a.Addr), b: newForwarder(t, b.Addr)}
-	for m, f := range old {
-		m.announce(t, f.address)
-	}
-	oracletest.FormCluster(t, []string{a.Addr, b.Addr}, nil)
-	oracletest.FormCluster(t, []string{stranger.Addr}, nil)
-	stranger.do(t, "SET foreign 1")
-	p := r.follow(a.Addr)
-	p.awaitLog("following", 2)
-	oracle.Eventually(t, "that the program uses the announced addresses", old[a].used.Load)
+	tooltest.Simulate(t, func(t *testing.T) {
+		r, v := inDirectory(t), newViewer(t, tooltest.Ours(t))
+		a, b := startMember(t, tooltest.Ours(t)), startMember(t, tooltest.Ours(t))
+		stranger := startMember(t, tooltest.Ours(t))
+		old := map[*member]*forwarder{a: newForwarder(t, a), b: newForwarder(t, b)}
+		for m, f := range old {
+			m.announce(t, f.address)
+		}
+		tooltest.FormCluster(t, []string{a.Addr, b.Addr}, nil)
+		tooltest.FormCluster(t, []string{stranger.Addr}, nil)
+		stranger.do(t, "SET foreign 1")
+		p := r.follow(a.Addr)
+		p.awaitLog("following", 2)
+		tooltest.Eventually(t, "that the program uses the announced addresses", old[a].used.Load)
 
-	for m, f := range old {
-		f.target.Store(&stranger.Addr)
-		m.do(t, "CLIENT KILL TYPE normal")
-		m.do(t, "CLIENT KILL TYPE replica")
-	}
-	p.awaitLog("is now the node", 1)
-	want := counters{}
-	for m, key := range map[*member]string{a: tagOf(0) + "a", b: tagOf(accounts-1) + "a"} {
-		m.announce(t, m.Addr)
-		want[key], _ = m.do(t, "INCR", key).Int()
-	}
-	r.awaitStored(positionOf(t, a.c))
-	r.awaitStored(positionOf(t, b.c))
-	p.stop()
-	wantInfo(t, stranger.Server, "sync_full", "0")
-	check(t, v.restore(r))
-	v.wantCounters(t, want)
+		for m, f := range old {
+			f.target.Store(&stranger.Addr)
+			m.do(t, "CLIENT KILL TYPE normal")
+			m.do(t, "CLIENT KILL TYPE replica")
+		}
+		p.awaitLog("is now the node", 1)
+		want := counters{}
+		for m, key := range map[*member]string{a: tagOf(0) + "a", b: tagOf(accounts-1) + "a"} {
+			m.announce(t, m.Addr)
+			want[key], _ = m.do(t, "INCR", key).Int()
+		}
+		r.awaitStored(positionOf(t, a.c))
+		r.awaitStored(positionOf(t, b.c))
+		p.stop()
+		wantInfo(t, stranger.Server, "sync_full", "0")
+		check(t, v.restore(r))
+		v.wantCounters(t, want)
+	})
 }
