@@ -7,16 +7,19 @@ import (
 	"time"
 
 	"vermilion/internal/testutil/campaign"
+	"vermilion/internal/testutil/testclock"
 	"vermilion/test/differential"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // Migrate while all commands run with all their options, in several databases. Then migrate one database into a
 // cluster, which does not accept every command.
 func TestAllCommands(t *testing.T) {
+	testclock.Real(t)
 	t.Parallel()
 	two := cluster(t, oracle.Real(t), 2)
-	source, target := serve(t, oracle.Real(t)), serve(t, oracle.Ours(t))
+	source, target := serve(t, oracle.Real(t)), serve(t, tooltest.Ours(t))
 	specs, err := differential.Generable(source[0])
 	if err != nil {
 		t.Fatal(err)
@@ -26,7 +29,8 @@ func TestAllCommands(t *testing.T) {
 	c := source[0].Client(t)
 	write := func(n int, but string) {
 		for range n {
-			if argv := g.Command(specs[rng.IntN(len(specs))]); !strings.EqualFold(argv[0], but) && !differential.Unreplicated(argv) {
+			argv := g.Command(specs[rng.IntN(len(specs))])
+			if !strings.EqualFold(argv[0], but) && !differential.Unreplicated(argv) {
 				if _, err := c.Do(argv...); err != nil {
 					t.Fatal(err)
 				}

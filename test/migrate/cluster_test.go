@@ -1,13 +1,13 @@
 package migrate
 
 import (
-	"fmt"
 	"os/exec"
 	"testing"
 
 	"vermilion/internal/base/crc"
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // cluster starts masters that divide the slots among themselves, and waits until the cluster is up.
@@ -15,14 +15,10 @@ func cluster(t *testing.T, bin oracle.Binary, masters int) (s site) {
 	t.Helper()
 	var addresses []string
 	for i := range masters {
-		bus, err := oracletest.FreePort()
-		if err != nil {
-			t.Fatal(err)
-		}
-		s = append(s, serve(t, bin, "--cluster-enabled", "yes", "--cluster-port", fmt.Sprint(bus))...)
+		s = append(s, serve(t, bin, "--cluster-enabled", "yes", "--cluster-port", tooltest.FreePort(t))...)
 		addresses = append(addresses, s[i].Addr)
 	}
-	oracletest.FormCluster(t, addresses, nil)
+	tooltest.FormCluster(t, addresses, nil)
 	return s
 }
 
@@ -30,6 +26,12 @@ func cluster(t *testing.T, bin oracle.Binary, masters int) (s site) {
 func reshard(t *testing.T, s site) {
 	t.Helper()
 	id := func(i int) string { return string(s[i].Client(t).Must(t, "CLUSTER", "MYID").Text) }
+	if s[0].IsOurs { // redis-cli cannot reach a simulated server
+		tooltest.AwaitClusterAgreement(t, s...)
+		s[0].Client(t).Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "0", "299", "NODE", id(1))
+		oracle.AwaitError(t, s[0].Client(t), "MOVED", "EXISTS", tagOf(0))
+		return
+	}
 	cli := oracletest.Program(t, "redis-cli")
 	out, err := exec.Command(cli, "--cluster", "reshard", s.address(), "--cluster-from", id(0), "--cluster-to", id(1),
 		"--cluster-slots", "300", "--cluster-yes").CombinedOutput()
@@ -42,8 +44,12 @@ func reshard(t *testing.T, s site) {
 // and then to Vermilion.
 func TestClusters(t *testing.T) {
 	t.Parallel()
-	three, two := cluster(t, oracle.Real(t), 3), cluster(t, oracle.Real(t), 2)
-	first, last := serve(t, oracle.Real(t)), serve(t, oracle.Ours(t))
+	tooltest.OnEach(t, oursAndRedis, testClusters)
+}
+
+func testClusters(t *testing.T, bin oracle.Binary) {
+	three, two := cluster(t, bin, 3), cluster(t, bin, 2)
+	first, last := serve(t, bin), serve(t, tooltest.Ours(t))
 	fill(t, first[0], 3000)
 	w := write(t, first[0], "")
 	w.more(t, 1000)
@@ -51,7 +57,7 @@ func TestClusters(t *testing.T) {
 		r := start(t, first.address(), three.address())
 		r.awaitOutput("replicating changes")
 		w.more(t, 1000)
-		r.kill()
+		r.Kill()
 		w.more(t, 300)
 	}
 	r := start(t, first.address(), three.address())
@@ -75,7 +81,7 @@ func TestClusters(t *testing.T) {
 		for _, w := range writers {
 			w.more(t, 500)
 		}
-		r.kill()
+		r.Kill()
 		r = start(t, source.address(), target.address())
 		r.awaitOutput("resuming from the last checkpoint")
 		for _, w := range writers {

@@ -8,13 +8,15 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"vermilion/test/commandgen"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // site is a standalone server, or the masters of a cluster.
-type site []*oracle.Server
+type site []*tooltest.Server
 
 // address returns the address to pass to redis-migrate.
 func (s site) address() string { return s[0].Addr }
@@ -49,7 +51,9 @@ func same(t *testing.T, source, target site) {
 	t.Helper()
 	for _, server := range append(slices.Clone(source), target...) {
 		c := server.Client(t)
-		oracle.Eventually(t, "the end of short-lived keys", func() bool { return len(c.Must(t, "KEYS", "short*").Elems) == 0 })
+		tooltest.Eventually(t, "the end of short-lived keys", func() bool {
+			return len(c.Must(t, "KEYS", "short*").Elems) == 0
+		})
 	}
 	want, got := source.values(t), target.values(t)
 	if len(want) < 100 {
@@ -80,14 +84,18 @@ type writer struct {
 	count   atomic.Int64
 }
 
-func write(t *testing.T, s *oracle.Server, tag string) *writer {
+func write(t *testing.T, s *tooltest.Server, tag string) *writer {
 	t.Helper()
 	w := &writer{stopped: make(chan struct{})}
 	c := s.Client(t)
 	rng := rand.New(rand.NewPCG(1, 2))
+	var pause time.Duration
+	if tooltest.IsSimulated(t) {
+		pause = 10 * time.Millisecond // otherwise each simulated second would cost tens of thousands of commands
+	}
 	go func() {
 		defer close(w.stopped)
-		for !w.stop.Load() {
+		for ; !w.stop.Load(); time.Sleep(pause) {
 			var out []byte
 			n := 0
 			add := func(words ...string) { out = oracle.AppendCommand(out, words...); n++ }
@@ -127,28 +135,23 @@ func (w *writer) end() {
 func (w *writer) more(t *testing.T, n int64) {
 	t.Helper()
 	from := w.count.Load()
-	oracle.Eventually(t, "writing", func() bool { return w.count.Load() >= from+n })
+	tooltest.Eventually(t, "writing", func() bool { return w.count.Load() >= from+n })
 }
 
 // fill writes keys of all types and encodings, enough that copying them takes some time.
-func fill(t *testing.T, s *oracle.Server, keys int) {
+func fill(t *testing.T, s *tooltest.Server, keys int) {
 	t.Helper()
 	c := s.Client(t)
 	c.Must(t, "DEBUG", "POPULATE", strconv.Itoa(keys), "key", "40")
-	var out []byte
-	const large = 60000 // enough elements that the value is transferred in chunks
-	for i := range large {
-		n := strconv.Itoa(i)
-		out = oracle.AppendCommand(out, "RPUSH", "large:list", "element of the list "+n)
-		out = oracle.AppendCommand(out, "HSET", "large:hash", "f"+n, "value of the hash "+n)
-	}
-	if err := c.Write(out); err != nil {
-		t.Fatal(err)
-	}
-	for range 2 * large {
-		if _, err := c.Read(); err != nil {
-			t.Fatal(err)
+	const large, batch = 60000, 1000 // enough elements that the value is transferred in chunks
+	for first := 0; first < large; first += batch {
+		list, hash := []string{"RPUSH", "large:list"}, []string{"HSET", "large:hash"}
+		for i := range batch {
+			n := strconv.Itoa(first + i)
+			list, hash = append(list, "element of the list "+n), append(hash, "f"+n, "value of the hash "+n)
 		}
+		c.Must(t, list...)
+		c.Must(t, hash...)
 	}
 	c.Must(t, "XADD", "groups", "1-1", "a", "b")
 	c.Must(t, "XADD", "groups", "2-1", "a", "b")

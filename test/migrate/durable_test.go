@@ -9,11 +9,14 @@ import (
 	"vermilion/internal/base/crc"
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
-var durableOptions = grouptest.Options{
-	Args:            []string{"--repl-diskless-sync-delay", "0", "--repl-backlog-size", "32mb"},
-	ElectionTimeout: 500 * time.Millisecond,
+func durableOptions(t *testing.T) grouptest.Options {
+	return tooltest.GroupOptions(t, grouptest.Options{
+		Args:            []string{"--repl-diskless-sync-delay", "0", "--repl-backlog-size", "32mb"},
+		ElectionTimeout: 500 * time.Millisecond,
+	})
 }
 
 // copiesOf is like copyOf for each shard.
@@ -50,11 +53,12 @@ func TestIntoDurableCluster(t *testing.T) {
 	t.Parallel()
 	t.Run("from a cluster", func(t *testing.T) {
 		t.Parallel()
-		testIntoDurableCluster(t, cluster(t, oracle.Real(t), 2), tagOf(4000), tagOf(12000))
+		tooltest.OnEach(t, oursAndRedis, func(t *testing.T, bin oracle.Binary) {
+			testIntoDurableCluster(t, cluster(t, bin, 2), tagOf(4000), tagOf(12000))
+		})
 	})
-	t.Run("from a server", func(t *testing.T) {
-		t.Parallel()
-		source := serve(t, oracle.Real(t))
+	tooltest.Case(t, "from a server", func(t *testing.T) {
+		source := serve(t, tooltest.Ours(t))
 		c := source[0].Client(t)
 		c.Must(t, "SELECT", "3")
 		c.Must(t, "DEBUG", "POPULATE", "100")
@@ -63,7 +67,7 @@ func TestIntoDurableCluster(t *testing.T) {
 }
 
 func testIntoDurableCluster(t *testing.T, source site, tags ...string) {
-	c := grouptest.StartCluster(t, 2, durableOptions)
+	c := grouptest.StartCluster(t, 2, durableOptions(t))
 	added := c.NewGroup(t)
 	_, err := added.Launch()
 	if err != nil {
@@ -76,7 +80,7 @@ func testIntoDurableCluster(t *testing.T, source site, tags ...string) {
 	source.session(t).run(t, script.String())
 	given := c.Shards[0].Nodes[0]
 	r := start(t, "--max-keys", strconv.Itoa(1000/len(source)), "--verify", "100", source.address(), given.Addr)
-	oracle.Eventually(t, "copying", func() bool {
+	tooltest.Eventually(t, "copying", func() bool {
 		keys, _ := c.Shards[1].Must(t, "DBSIZE").Int()
 		return keys > 2
 	})
@@ -117,7 +121,11 @@ func testIntoDurableCluster(t *testing.T, source site, tags ...string) {
 // A durable cluster is the source. The tool follows its failovers and pauses all its nodes, but exits if slots move.
 func TestOutOfDurableCluster(t *testing.T) {
 	t.Parallel()
-	c, target := grouptest.StartCluster(t, 2, durableOptions), serve(t, oracle.Real(t))
+	tooltest.OnEach(t, oursAndRedis, testOutOfDurableCluster)
+}
+
+func testOutOfDurableCluster(t *testing.T, bin oracle.Binary) {
+	c, target := grouptest.StartCluster(t, 2, durableOptions(t)), serve(t, bin)
 	slots := []int{0, crc.Slots - 1}
 	for _, slot := range slots {
 		addKeys(t, c, slot, "before")
@@ -148,7 +156,7 @@ func TestOutOfDurableCluster(t *testing.T) {
 	}
 	same(t, copies, target)
 
-	scanned := serve(t, oracle.Ours(t))
+	scanned := serve(t, tooltest.Ours(t))
 	start(t, "--scan", "--once", given.Addr, scanned.address()).awaitExit(0)
 	same(t, copies, scanned)
 	r = start(t, "--flush", given.Addr, target.address())
@@ -161,22 +169,24 @@ func TestOutOfDurableCluster(t *testing.T) {
 // A group becomes a durable cluster during a migration. The tool must not go on as if one leader had all keys.
 func TestGroupBecomesCluster(t *testing.T) {
 	t.Parallel()
-	c := grouptest.NewCluster(durableOptions)
-	g := c.NewPlainGroup(t)
-	if _, err := g.Launch(); err != nil {
-		t.Fatal(err)
-	}
-	source := serve(t, oracle.Real(t))
-	into := start(t, source.address(), g.Nodes[0].Addr)
-	into.awaitOutput("replicating changes")
-	outOf := start(t, g.Nodes[0].Addr, serve(t, oracle.Real(t)).address())
-	outOf.awaitOutput("replicating changes")
-	for _, n := range g.Nodes {
-		n.RestartInCluster(t)
-	}
-	source[0].Client(t).Must(t, "SET", "k", "v")
-	for _, r := range []*tool{into, outOf} {
-		r.awaitExit(1)
-		r.awaitOutput("has become a durable cluster")
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		c := grouptest.NewCluster(durableOptions(t))
+		g := c.NewPlainGroup(t)
+		if _, err := g.Launch(); err != nil {
+			t.Fatal(err)
+		}
+		source := serve(t, tooltest.Ours(t))
+		into := start(t, source.address(), g.Nodes[0].Addr)
+		into.awaitOutput("replicating changes")
+		outOf := start(t, g.Nodes[0].Addr, serve(t, tooltest.Ours(t)).address())
+		outOf.awaitOutput("replicating changes")
+		for _, n := range g.Nodes {
+			n.RestartInCluster(t)
+		}
+		source[0].Client(t).Must(t, "SET", "k", "v")
+		for _, r := range []*tool{into, outOf} {
+			r.awaitExit(1)
+			r.awaitOutput("has become a durable cluster")
+		}
+	})
 }

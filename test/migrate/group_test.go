@@ -7,30 +7,33 @@ import (
 
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
-// onGroups runs a test on a group, and on one that answers as a cluster.
-func onGroups(t *testing.T, test func(t *testing.T, g *grouptest.Group)) {
+// onGroups runs a test on a group, and on one that answers as a cluster. bin is the server on the other side.
+func onGroups(t *testing.T, servers []string, test func(t *testing.T, g *grouptest.Group, bin oracle.Binary)) {
 	t.Parallel()
 	for _, enabled := range []string{"no", "yes"} {
 		t.Run("cluster-enabled "+enabled, func(t *testing.T) {
 			t.Parallel()
 			args := []string{"--repl-diskless-sync-delay", "0", "--cluster-enabled", enabled}
-			test(t, grouptest.Start(t, grouptest.Options{Args: args}))
+			tooltest.OnEach(t, servers, func(t *testing.T, bin oracle.Binary) {
+				test(t, grouptest.Start(t, tooltest.GroupOptions(t, grouptest.Options{Args: args})), bin)
+			})
 		})
 	}
 }
 
 // The tool is pointed at a follower. The leader changes during the copy and during streaming, and the given node goes
 // away for good. No write is lost or duplicated, and the copy does not start over.
-func TestIntoRaftGroup(t *testing.T) { onGroups(t, testIntoRaftGroup) }
+func TestIntoRaftGroup(t *testing.T) { onGroups(t, []string{"ours"}, testIntoRaftGroup) }
 
-func testIntoRaftGroup(t *testing.T, g *grouptest.Group) {
-	source := serve(t, oracle.Real(t))
+func testIntoRaftGroup(t *testing.T, g *grouptest.Group, bin oracle.Binary) {
+	source := serve(t, bin)
 	source[0].Client(t).Must(t, "DEBUG", "POPULATE", "3000")
 	given := g.Others(g.AwaitLeader(t))[0]
 	r := start(t, "--max-keys", "2000", source.address(), given.Addr)
-	oracle.Eventually(t, "copying", func() bool {
+	tooltest.Eventually(t, "copying", func() bool {
 		keys, _ := g.Must(t, "DBSIZE").Int()
 		return keys > 1
 	})
@@ -44,7 +47,7 @@ func testIntoRaftGroup(t *testing.T, g *grouptest.Group) {
 	awaitChange := func() {
 		checkpoint := func() string { return string(g.Must(t, "GET", "redis-migrate:"+source.address()).Text) }
 		last := checkpoint()
-		oracle.Eventually(t, "a change in the target", func() bool { return checkpoint() != last })
+		tooltest.Eventually(t, "a change in the target", func() bool { return checkpoint() != last })
 	}
 	awaitChange()
 	leader.Do("RAFT", "TRANSFER", given.Addr) // fails if that node leads already
@@ -59,10 +62,10 @@ func testIntoRaftGroup(t *testing.T, g *grouptest.Group) {
 }
 
 // The group is the source, and its leader is killed. The tool continues from the next leader without a new copy.
-func TestOutOfRaftGroup(t *testing.T) { onGroups(t, testOutOfRaftGroup) }
+func TestOutOfRaftGroup(t *testing.T) { onGroups(t, oursAndRedis, testOutOfRaftGroup) }
 
-func testOutOfRaftGroup(t *testing.T, g *grouptest.Group) {
-	target := serve(t, oracle.Real(t))
+func testOutOfRaftGroup(t *testing.T, g *grouptest.Group, bin oracle.Binary) {
+	target := serve(t, bin)
 	addKeys := func(prefix string) {
 		argv := []string{"MSET"}
 		for i := range 100 {
@@ -78,7 +81,8 @@ func testOutOfRaftGroup(t *testing.T, g *grouptest.Group) {
 	leader.Kill(t)
 	addKeys("after")
 	r.cutOver()
-	if out := r.output(); !strings.Contains(out, "WARN cannot pause "+leader.Addr) || strings.Contains(out, "stay paused") {
+	out := r.output()
+	if !strings.Contains(out, "WARN cannot pause "+leader.Addr) || strings.Contains(out, "stay paused") {
 		t.Error("the output does not warn of the node that is down")
 	}
 	for _, n := range g.Others(leader) { // any of them may become the leader
@@ -93,9 +97,9 @@ func testOutOfRaftGroup(t *testing.T, g *grouptest.Group) {
 // from it.
 func copyOf(t *testing.T, g *grouptest.Group) site {
 	t.Helper()
-	s := serve(t, oracle.Ours(t), "--replicaof", "127.0.0.1 "+g.AwaitLeader(t).Port)
+	s := serve(t, tooltest.Ours(t), "--replicaof", tooltest.InGroup(t, g.AwaitLeader(t)).HostPort())
 	c := s[0].Client(t)
-	oracle.Eventually(t, "the replica has the data", func() bool { return c.Info(t, "master_link_status") == "up" })
+	tooltest.Eventually(t, "the replica has the data", func() bool { return c.Info(t, "master_link_status") == "up" })
 	c.Must(t, "REPLICAOF", "NO", "ONE")
 	return s
 }

@@ -3,92 +3,81 @@ package migrate
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"strings"
-	"sync"
 	"syscall"
 	"testing"
 	"time"
 
-	"vermilion/internal/tools/migrate"
+	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
-const toolEnv = "REDIS_MIGRATE_TEST_TOOL"
+func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
-func TestMain(m *testing.M) {
-	if os.Getenv(toolEnv) != "" {
-		os.Exit(migrate.Main(os.Args[1:], os.Stdout, os.Stderr))
-	}
-	os.Exit(oracle.Main(m))
+// oursAndRedis are the servers for a test that also checks that the tool works with Redis 7.0.
+var oursAndRedis = []string{"ours", "real"}
+
+// oursAndValkey are the servers that have import-mode.
+var oursAndValkey = []string{"ours", oracletest.Valkey9}
+
+func serve(t *testing.T, bin oracle.Binary, args ...string) site {
+	t.Helper()
+	defaults := []string{"--repl-diskless-sync-delay", "0", "--repl-backlog-size", "200mb"}
+	return site{tooltest.Start(t, bin, append(defaults, args...)...)}
 }
 
 // tool is a running redis-migrate.
 type tool struct {
+	*tooltest.Tool
 	t   *testing.T
-	cmd *exec.Cmd
-	mu  sync.Mutex
-	out strings.Builder
+	out tooltest.Output
 }
 
-// Write collects the tool's output.
-func (r *tool) Write(p []byte) (int, error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.out.Write(p)
-}
-
-func (r *tool) output() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.out.String()
-}
+func (r *tool) output() string { return r.out.String() }
 
 // start starts the tool. It is killed at the end of the test.
 func start(t *testing.T, args ...string) *tool {
 	t.Helper()
-	r := &tool{t: t, cmd: exec.Command(os.Args[0], args...)}
-	r.cmd.Env = append(os.Environ(), toolEnv+"=1", "TMPDIR="+t.TempDir())
-	r.cmd.Stdout, r.cmd.Stderr = r, r
-	if err := r.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	r := &tool{t: t}
 	t.Cleanup(func() {
-		r.cmd.Process.Kill()
-		r.cmd.Wait()
 		if t.Failed() {
 			t.Logf("redis-migrate %q:\n%s", args, r.output())
 		}
 	})
+	r.Tool = tooltest.Command{Program: "redis-migrate", Args: args, Stdout: &r.out, Stderr: &r.out}.Start(t)
 	return r
 }
 
 // awaitOutput waits until the tool has printed text.
 func (r *tool) awaitOutput(text string) {
 	r.t.Helper()
-	oracle.Eventually(r.t, fmt.Sprintf("that redis-migrate says %q", text), func() bool { return strings.Contains(r.output(), text) })
-}
-
-// kill sends SIGKILL to the tool.
-func (r *tool) kill() {
-	r.cmd.Process.Kill()
-	r.cmd.Wait()
+	tooltest.Eventually(r.t, fmt.Sprintf("that redis-migrate says %q", text), func() bool {
+		return strings.Contains(r.output(), text)
+	})
 }
 
 // cutOver requests the cutover and checks that it succeeds.
 func (r *tool) cutOver() {
 	r.t.Helper()
-	r.cmd.Process.Signal(syscall.SIGUSR1)
+	r.Signal(syscall.SIGUSR1)
 	r.awaitExit(0)
+}
+
+// wait returns the tool's exit code.
+func (r *tool) wait() int {
+	r.t.Helper()
+	code := r.Wait(10 * time.Minute)
+	if code == tooltest.Killed {
+		r.t.Fatal("redis-migrate does not exit")
+	}
+	return code
 }
 
 // awaitExit waits for the tool to exit with the given code.
 func (r *tool) awaitExit(code int) {
 	r.t.Helper()
-	hung := time.AfterFunc(10*time.Minute, func() { r.cmd.Process.Signal(syscall.SIGQUIT) }) // prints the stacks
-	defer hung.Stop()
-	r.cmd.Wait()
-	if got := r.cmd.ProcessState.ExitCode(); got != code {
+	if got := r.wait(); got != code {
 		r.t.Fatalf("exit code %d, want %d", got, code)
 	}
 }

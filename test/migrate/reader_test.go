@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // readerLogin precedes an address, to log in as the user that createReader creates.
@@ -36,10 +36,10 @@ func (s site) asReader(t *testing.T) string {
 
 // With the rights of a reader, the tool does not count as a replica. With those of a replica, it does, as on Redis.
 func TestRightsOfTheTool(t *testing.T) {
+	t.Parallel()
 	for rules, wantReplicas := range map[string]string{"+replread": "0", "-replread +psync +replconf": "1"} {
-		t.Run(rules, func(t *testing.T) {
-			t.Parallel()
-			source, target := serve(t, oracle.Ours(t)), serve(t, oracle.Ours(t))
+		tooltest.Case(t, rules, func(t *testing.T) {
+			source, target := serve(t, tooltest.Ours(t)), serve(t, tooltest.Ours(t))
 			from, c := source.asReader(t), source[0].Client(t)
 			c.Must(t, strings.Fields("ACL SETUSER migrate "+rules)...)
 			c.Must(t, "FT.CREATE", "all", "SCHEMA", "t", "TEXT")
@@ -63,34 +63,38 @@ func TestRightsOfTheTool(t *testing.T) {
 // The user may not ask for json-auto-create-deep-paths, and need not: Vermilion propagates the results.
 func TestReaderCopiesDeepPaths(t *testing.T) {
 	t.Parallel()
-	source := serve(t, oracle.Ours(t), "--json-auto-create-deep-paths", "yes").session(t)
-	target := serve(t, oracle.Ours(t)).session(t)
-	source.run(t, `JSON.SET doc $ {"a":{"n":1},"b":{}}`)
-	r := start(t, source.asReader(t), target.address())
-	r.awaitOutput("replicating changes")
-	source.run(t, "JSON.NUMINCRBY doc $.*.n 2") // succeeds on both servers, with different effects
-	r.cutOver()
-	if got, want := target.run(t, "JSON.GET doc")[0], source.run(t, "JSON.GET doc")[0]; got != want {
-		t.Errorf("the target has %s, want %s", got, want)
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		source := serve(t, tooltest.Ours(t), "--json-auto-create-deep-paths", "yes").session(t)
+		target := serve(t, tooltest.Ours(t)).session(t)
+		source.run(t, `JSON.SET doc $ {"a":{"n":1},"b":{}}`)
+		r := start(t, source.asReader(t), target.address())
+		r.awaitOutput("replicating changes")
+		source.run(t, "JSON.NUMINCRBY doc $.*.n 2") // succeeds on both servers, with different effects
+		r.cutOver()
+		if got, want := target.run(t, "JSON.GET doc")[0], source.run(t, "JSON.GET doc")[0]; got != want {
+			t.Errorf("the target has %s, want %s", got, want)
+		}
+	})
 }
 
 // SCAN leaves out the keys that a user may not access. The tool must not take the rest for the whole.
 func TestUserWithSomeKeys(t *testing.T) {
 	t.Parallel()
-	source, target := serve(t, oracle.Ours(t)).session(t), serve(t, oracle.Ours(t)).session(t)
-	from := source.asReader(t)
-	source.run(t, "MSET shop:1 v other:1 v; ACL SETUSER migrate resetkeys %R~shop:*")
-	r := start(t, "--scan", "--once", from, target.address())
-	r.awaitOutput("The result would be incomplete")
-	r.awaitExit(1)
+	tooltest.Simulate(t, func(t *testing.T) {
+		source, target := serve(t, tooltest.Ours(t)).session(t), serve(t, tooltest.Ours(t)).session(t)
+		from := source.asReader(t)
+		source.run(t, "MSET shop:1 v other:1 v; ACL SETUSER migrate resetkeys %R~shop:*")
+		r := start(t, "--scan", "--once", from, target.address())
+		r.awaitOutput("The result would be incomplete")
+		r.awaitExit(1)
 
-	target.run(t, "FLUSHALL")
-	start(t, "--scan", "--once", "--match", "shop:*", from, target.address()).awaitExit(0)
-	target.site[0].Client(t).Must(t, "RENAME", "shop:1", "other:2")
+		target.run(t, "FLUSHALL")
+		start(t, "--scan", "--once", "--match", "shop:*", from, target.address()).awaitExit(0)
+		target.site[0].Client(t).Must(t, "RENAME", "shop:1", "other:2")
 
-	target.run(t, "ACL SETUSER migrate on >a-long-password ~shop:* ~redis-migrate* +@all")
-	r = start(t, "--scan", "--once", "--match", "shop:*", from, readerLogin+target.address())
-	r.awaitOutput("the target has keys")
-	r.awaitExit(1)
+		target.run(t, "ACL SETUSER migrate on >a-long-password ~shop:* ~redis-migrate* +@all")
+		r = start(t, "--scan", "--once", "--match", "shop:*", from, readerLogin+target.address())
+		r.awaitOutput("the target has keys")
+		r.awaitExit(1)
+	})
 }

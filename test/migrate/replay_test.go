@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // Changes that the target cannot simply repeat still leave it equal to the source.
@@ -23,9 +24,8 @@ func TestAwkwardChanges(t *testing.T) {
 		"greatest TTLs": {"SET k1 1 PXAT 9223372036854775807; HSET k2 f v; HPEXPIREAT k2 70368744177663 FIELDS 1 f",
 			dirty + "SET k3 1; PEXPIREAT k3 9223372036854775807; PEXPIREAT k 9223372036854775807"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			source, target := serve(t, oracle.Ours(t)).session(t), serve(t, oracle.Ours(t))
+		tooltest.Case(t, name, func(t *testing.T) {
+			source, target := serve(t, tooltest.Ours(t)).session(t), serve(t, tooltest.Ours(t))
 			source.run(t, c.before)
 			r := start(t, "--match", "k*", "--verify", "100", source.address(), target.address())
 			r.awaitOutput("replicating changes")
@@ -38,32 +38,36 @@ func TestAwkwardChanges(t *testing.T) {
 // A small Bloom filter that Redis creates during the migration keeps its size, as it does on a replica.
 func TestFiltersOfRedis(t *testing.T) {
 	t.Parallel()
-	var data []byte
-	for _, line := range []string{
-		"BF.RESERVE a 0.001 10", "BF.MADD a x y", "BF.RESERVE b 0.0001 3 NONSCALING",
-		"BF.INSERT c CAPACITY 2 ERROR 0.001 EXPANSION 3 ITEMS x y z", "BF.INSERT c CAPACITY 2 ERROR 0.001 ITEMS w",
-	} {
-		data = oracle.AppendCommand(data, strings.Fields(line)...)
-	}
-	path := filepath.Join(t.TempDir(), "redis.aof")
-	if err := os.WriteFile(path, data, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	target := serve(t, oracle.Ours(t)).session(t)
-	start(t, path, target.address()).awaitExit(0)
-	loaded := serve(t, oracle.Ours(t), "--appendonly", "yes", "--dir", filepath.Dir(path),
-		"--appendfilename", "redis.aof").session(t)
-	const read = "BF.DEBUG a; BF.DEBUG b; BF.DEBUG c"
-	if got, want := target.run(t, read), loaded.run(t, read); !slices.Equal(got, want) {
-		t.Errorf("the target has the filters %s, want %s", got, want)
-	}
+	tooltest.Simulate(t, func(t *testing.T) {
+		var data []byte
+		for _, line := range []string{
+			"BF.RESERVE a 0.001 10", "BF.MADD a x y", "BF.RESERVE b 0.0001 3 NONSCALING",
+			"BF.INSERT c CAPACITY 2 ERROR 0.001 EXPANSION 3 ITEMS x y z", "BF.INSERT c CAPACITY 2 ERROR 0.001 ITEMS w",
+		} {
+			data = oracle.AppendCommand(data, strings.Fields(line)...)
+		}
+		path := filepath.Join(t.TempDir(), "redis.aof")
+		if err := os.WriteFile(path, data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		target := serve(t, tooltest.Ours(t)).session(t)
+		start(t, path, target.address()).awaitExit(0)
+		loaded := serveFile(t, path, "appendonly.aof", "--appendonly", "yes").session(t)
+		const read = "BF.DEBUG a; BF.DEBUG b; BF.DEBUG c"
+		if got, want := target.run(t, read), loaded.run(t, read); !slices.Equal(got, want) {
+			t.Errorf("the target has the filters %s, want %s", got, want)
+		}
+	})
 }
 
 // A large stream is copied with commands, which cannot recreate the pending entries of deleted messages.
 func TestPendingEntriesOfDeletedMessages(t *testing.T) {
 	t.Parallel()
-	source := serve(t, oracle.Ours(t), "--rdbcompression", "no").session(t)
-	source.run(t, "XADD s 1 f v; XADD s 2 f v; XADD s 3 f v; XADD s 4 f v; XADD s 5 f "+strings.Repeat("v", 2<<20)+
-		"; XGROUP CREATE s g 0; XREADGROUP GROUP g c STREAMS s >; XTRIM s MINID 2; XDEL s 3")
-	start(t, "--once", source.address(), serve(t, oracle.Ours(t)).address()).wantProblems("2 pending stream entries")
+	tooltest.Simulate(t, func(t *testing.T) {
+		source := serve(t, tooltest.Ours(t), "--rdbcompression", "no").session(t)
+		source.run(t, "XADD s 1 f v; XADD s 2 f v; XADD s 3 f v; XADD s 4 f v; XADD s 5 f "+strings.Repeat("v", 2<<20)+
+			"; XGROUP CREATE s g 0; XREADGROUP GROUP g c STREAMS s >; XTRIM s MINID 2; XDEL s 3")
+		start(t, "--once", source.address(), serve(t, tooltest.Ours(t)).address()).
+			wantProblems("2 pending stream entries")
+	})
 }

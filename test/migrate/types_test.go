@@ -10,6 +10,7 @@ import (
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
+	"vermilion/test/tooltest"
 )
 
 // typeCase describes the values of a type. Its scripts are commands separated by ";", in which K stands for a key.
@@ -48,7 +49,8 @@ var typeCases = []typeCase{
 			"XGROUP CREATE K h 0", "XGROUP SETID K g 4-1", "XGROUP SETID K g 3-1 ENTRIESREAD 1", "XACK K g 1-1",
 			"XCLAIM K g d 0 1-1 JUSTID", "XCLAIM K g c 0 1-1 RETRYCOUNT 7", "XGROUP DELCONSUMER K g idle"}},
 	{"released", entry.Stream,
-		"XADD K 1-1 a b; XADD K 2-1 a b; XGROUP CREATE K g 0; XREADGROUP GROUP g c STREAMS K >; XNACK K g FAIL IDS 1 1-1",
+		"XADD K 1-1 a b; XADD K 2-1 a b; XGROUP CREATE K g 0; XREADGROUP GROUP g c STREAMS K >; " +
+			"XNACK K g FAIL IDS 1 1-1",
 		"XNACK K g FAIL IDS 1 2-1", "XPENDING K g", []string{"XCLAIM K g c 0 1-1 JUSTID"}},
 	{"idempotent", entry.Stream, "XADD K 1-1 a b; XCFGSET K IDMP-DURATION 5000; XADD K IDMP p 1 * a b",
 		"XADD K IDMP p 2 * a b; XADD K IDMPAUTO q * c d; XADD K IDMP p 1 * a b",
@@ -68,7 +70,8 @@ var typeCases = []typeCase{
 		[]string{"VADD K VALUES 2 1 7 b BIN"}},
 	{"projected-vectors", entry.VectorSet, "VADD K REDUCE 2 VALUES 4 1 2 3 4 a", "VADD K REDUCE 2 VALUES 4 4 0 1 1 b",
 		"VDIM K", []string{"VREM K b"}},
-	{"bloom", entry.Bloom, "BF.INSERT K CAPACITY 2 ITEMS a b c", "BF.ADD K d", "BF.MEXISTS K a d", []string{"BF.ADD K e"}},
+	{"bloom", entry.Bloom, "BF.INSERT K CAPACITY 2 ITEMS a b c", "BF.ADD K d", "BF.MEXISTS K a d",
+		[]string{"BF.ADD K e"}},
 	{"cuckoo", entry.Cuckoo, "CF.ADD K a; CF.ADD K b", "CF.DEL K b", "CF.MEXISTS K a b", []string{"CF.ADD K a"}},
 	{"count-min", entry.CountMin, "CMS.INITBYDIM K 10 2; CMS.INCRBY K a 2", "CMS.INCRBY K b 1", "CMS.QUERY K a b",
 		[]string{"CMS.INCRBY K a 1"}},
@@ -76,14 +79,18 @@ var typeCases = []typeCase{
 		[]string{"TOPK.ADD K a"}},
 	{"t-digest", entry.TDigest, "TDIGEST.CREATE K; TDIGEST.ADD K 1 2 3", "TDIGEST.ADD K 4", "TDIGEST.QUANTILE K 0.5",
 		[]string{"TDIGEST.ADD K 2"}},
-	{"one-observation", entry.TDigest, "TDIGEST.CREATE K; TDIGEST.ADD K 1", "", "TDIGEST.MAX K", []string{"TDIGEST.RESET K"}},
-	{"suggestions", entry.Suggestions, "FT.SUGADD K hello 1 PAYLOAD p", "FT.SUGADD K help 2", "FT.SUGGET K he WITHPAYLOADS",
+	{"one-observation", entry.TDigest, "TDIGEST.CREATE K; TDIGEST.ADD K 1", "", "TDIGEST.MAX K",
+		[]string{"TDIGEST.RESET K"}},
+	{"suggestions", entry.Suggestions, "FT.SUGADD K hello 1 PAYLOAD p", "FT.SUGADD K help 2",
+		"FT.SUGGET K he WITHPAYLOADS",
 		[]string{"FT.SUGDEL K help", "FT.SUGADD K help 1 INCR", "FT.SUGADD K hello 1 PAYLOAD q"}},
-	{"series", entry.TimeSeries, "TS.CREATE K RETENTION 1000 LABELS a b; TS.MADD K 1 1 K 5 nan", "TS.ADD K 3 2.5", "TS.RANGE K - +",
+	{"series", entry.TimeSeries, "TS.CREATE K RETENTION 1000 LABELS a b; TS.MADD K 1 1 K 5 nan", "TS.ADD K 3 2.5",
+		"TS.RANGE K - +",
 		[]string{"TS.ADD K 9 1", "TS.ADD K 3 2 ON_DUPLICATE LAST", "TS.ALTER K LABELS a c", "TS.ALTER K RETENTION 2000",
 			"TS.ALTER K DUPLICATE_POLICY SUM"}},
 	{"rules", entry.TimeSeries,
-		"TS.CREATE K; TS.CREATE K:avg; TS.CREATE K:twa; TS.CREATE K:unused; TS.CREATERULE K K:avg AGGREGATION avg 10 2; " +
+		"TS.CREATE K; TS.CREATE K:avg; TS.CREATE K:twa; TS.CREATE K:unused; " +
+			"TS.CREATERULE K K:avg AGGREGATION avg 10 2; " +
 			"TS.CREATERULE K K:twa AGGREGATION twa 10; TS.MADD K 3 1 K 13 2 K 14 4",
 		"TS.ADD K 15 9; TS.CREATERULE K K:unused AGGREGATION max 10",
 		"TS.GET K:unused LATEST; TS.ADD K 16 1; TS.ADD K 25 1; TS.RANGE K:avg - + LATEST; TS.RANGE K:twa - + LATEST",
@@ -179,28 +186,26 @@ var modes = map[string]string{"--scan=false": "replicating changes", "--scan": "
 // Every type arrives in both modes. --dry-run and --compare find nothing wrong, until the target is damaged.
 func TestTypes(t *testing.T) {
 	t.Parallel()
-	single := func(name string) func(*testing.T) site {
-		return func(t *testing.T) site { return serve(t, oracle.Named(t, name)) }
-	}
-	ours := single("ours")
-	for name, sites := range map[string][2]func(*testing.T) site{
-		"ours":         {ours, ours},
-		"clusters":     {ourCluster, ourCluster},
-		"from redis88": {single(oracletest.Redis88), ours},
-		"to redis88":   {ours, single(oracletest.Redis88)},
-		"from valkey9": {single(oracletest.Valkey9), ours},
-		"to valkey9":   {ours, single(oracletest.Valkey9)},
-	} {
-		for mode := range modes {
-			t.Run(name+" "+mode, func(t *testing.T) {
-				t.Parallel()
-				testTypes(t, sites[0](t).session(t), sites[1](t).session(t), mode)
+	for mode := range modes {
+		tooltest.Case(t, "clusters "+mode, func(t *testing.T) {
+			testTypes(t, ourCluster(t).session(t), ourCluster(t).session(t), mode)
+		})
+		for _, server := range []string{"ours", oracletest.Redis88, oracletest.Valkey9} {
+			tooltest.CaseOn(t, "from "+server+" "+mode, server, func(t *testing.T, bin oracle.Binary) {
+				testTypes(t, serve(t, bin).session(t), serve(t, tooltest.Ours(t)).session(t), mode)
+			})
+		}
+		for _, server := range []string{oracletest.Redis88, oracletest.Valkey9} {
+			tooltest.CaseOn(t, "to "+server+" "+mode, server, func(t *testing.T, bin oracle.Binary) {
+				testTypes(t, serve(t, tooltest.Ours(t)).session(t), serve(t, bin).session(t), mode)
 			})
 		}
 	}
 }
 
-func ourCluster(t *testing.T) site { return cluster(t, oracle.Ours(t), 2) }
+func single(t *testing.T, bin oracle.Binary) site     { return serve(t, bin) }
+func twoMasters(t *testing.T, bin oracle.Binary) site { return cluster(t, bin, 2) }
+func ourCluster(t *testing.T) site                    { return twoMasters(t, tooltest.Ours(t)) }
 
 func testTypes(t *testing.T, source, target *session, mode string) {
 	cases := slices.DeleteFunc(slices.Clone(typeCases), func(c typeCase) bool {
