@@ -53,8 +53,8 @@ func testPause(t *testing.T, bin oracle.Binary, mode string) {
 // A partial copy of one database must not allow the tool to flush a different database.
 func TestOtherScope(t *testing.T) {
 	t.Parallel()
-	tooltest.Simulate(t, func(t *testing.T) {
-		source, target := serve(t, tooltest.Ours(t)), serve(t, tooltest.Ours(t))
+	tooltest.OnEach(t, oursAndRedis, func(t *testing.T, bin oracle.Binary) {
+		source, target := serve(t, bin), serve(t, tooltest.Ours(t))
 		fill(t, source[0], 1000)
 		from, to := source[0].Client(t), target[0].Client(t)
 		from.Must(t, "COPY", "key:1", "a", "DB", "1")

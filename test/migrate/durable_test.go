@@ -57,12 +57,15 @@ func TestIntoDurableCluster(t *testing.T) {
 			testIntoDurableCluster(t, cluster(t, bin, 2), tagOf(4000), tagOf(12000))
 		})
 	})
-	tooltest.Case(t, "from a server", func(t *testing.T) {
-		source := serve(t, tooltest.Ours(t))
-		c := source[0].Client(t)
-		c.Must(t, "SELECT", "3")
-		c.Must(t, "DEBUG", "POPULATE", "100")
-		testIntoDurableCluster(t, source, "")
+	t.Run("from a server", func(t *testing.T) {
+		t.Parallel()
+		tooltest.OnEach(t, oursAndRedis, func(t *testing.T, bin oracle.Binary) {
+			source := serve(t, bin)
+			c := source[0].Client(t)
+			c.Must(t, "SELECT", "3")
+			c.Must(t, "DEBUG", "POPULATE", "100")
+			testIntoDurableCluster(t, source, "")
+		})
 	})
 }
 
@@ -169,16 +172,16 @@ func testOutOfDurableCluster(t *testing.T, bin oracle.Binary) {
 // A group becomes a durable cluster during a migration. The tool must not go on as if one leader had all keys.
 func TestGroupBecomesCluster(t *testing.T) {
 	t.Parallel()
-	tooltest.Simulate(t, func(t *testing.T) {
+	tooltest.OnEach(t, oursAndRedis, func(t *testing.T, bin oracle.Binary) {
 		c := grouptest.NewCluster(durableOptions(t))
 		g := c.NewPlainGroup(t)
 		if _, err := g.Launch(); err != nil {
 			t.Fatal(err)
 		}
-		source := serve(t, tooltest.Ours(t))
+		source := serve(t, bin)
 		into := start(t, source.address(), g.Nodes[0].Addr)
 		into.awaitOutput("replicating changes")
-		outOf := start(t, g.Nodes[0].Addr, serve(t, tooltest.Ours(t)).address())
+		outOf := start(t, g.Nodes[0].Addr, serve(t, bin).address())
 		outOf.awaitOutput("replicating changes")
 		for _, n := range g.Nodes {
 			n.RestartInCluster(t)

@@ -91,8 +91,8 @@ func TestEvictingTarget(t *testing.T) {
 // A second instance of the tool takes over. The first instance detects this and stops modifying the data.
 func TestTakeOver(t *testing.T) {
 	t.Parallel()
-	tooltest.Simulate(t, func(t *testing.T) {
-		source, target := serve(t, tooltest.Ours(t)), serve(t, tooltest.Ours(t))
+	tooltest.OnEach(t, oursAndRedis, func(t *testing.T, bin oracle.Binary) {
+		source, target := serve(t, bin), serve(t, tooltest.Ours(t))
 		fill(t, source[0], 1000)
 		first := start(t, source.address(), target.address())
 		first.awaitOutput("replicating changes")

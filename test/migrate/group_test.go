@@ -26,7 +26,7 @@ func onGroups(t *testing.T, servers []string, test func(t *testing.T, g *groupte
 
 // The tool is pointed at a follower. The leader changes during the copy and during streaming, and the given node goes
 // away for good. No write is lost or duplicated, and the copy does not start over.
-func TestIntoRaftGroup(t *testing.T) { onGroups(t, []string{"ours"}, testIntoRaftGroup) }
+func TestIntoRaftGroup(t *testing.T) { onGroups(t, oursAndRedis, testIntoRaftGroup) }
 
 func testIntoRaftGroup(t *testing.T, g *grouptest.Group, bin oracle.Binary) {
 	source := serve(t, bin)

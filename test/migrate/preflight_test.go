@@ -236,8 +236,8 @@ func testInfoLacksSections(t *testing.T, bin oracle.Binary, sections string) {
 
 func TestTargetHidesItsKeys(t *testing.T) {
 	t.Parallel()
-	tooltest.Simulate(t, func(t *testing.T) {
-		source, target := serve(t, tooltest.Ours(t)), serve(t, tooltest.Ours(t))
+	tooltest.OnEach(t, oursAndRedis, func(t *testing.T, bin oracle.Binary) {
+		source, target := serve(t, tooltest.Ours(t)), serve(t, bin)
 		target[0].Client(t).Must(t, "SET", "old", "v")
 		r := start(t, "--once", source.address(), hosted(t, target, "Keyspace"))
 		r.awaitExit(1)
