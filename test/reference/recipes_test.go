@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"vermilion/internal/testutil/oracletest"
 )
 
 // codeBlock returns the first code block in a language after a heading of a page.
@@ -23,6 +25,7 @@ func codeBlock(t *testing.T, page, heading, language string) string {
 // runRecipe runs a shell script in dir, with URL set to this repository. Modules come only from the module cache.
 func runRecipe(t *testing.T, dir, script string, env ...string) string {
 	t.Helper()
+	oracletest.Program(t, "git")
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)

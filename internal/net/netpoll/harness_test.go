@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"testing"
 	"time"
+
+	"vermilion/internal/testutil/testclock"
 )
 
 // patience is the timeout for failing tests. Passing tests never come close to it.
@@ -65,6 +67,7 @@ func eachTransport(t *testing.T, test func(t *testing.T, opts Options)) {
 
 func start(t testing.TB, n int, h Handler, opts Options) *Poll {
 	t.Helper()
+	testclock.Real(t)
 	p, err := New(n, h, opts)
 	if err != nil {
 		t.Fatal(err)

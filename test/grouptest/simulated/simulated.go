@@ -104,7 +104,7 @@ func (m *machine) setAddresses() {
 }
 
 func (m *machine) Launch(args []string) error {
-	m.Args = append([]string{"--save", "", "--enable-protected-configs", "yes"}, args...) // as with processes
+	m.Args = append([]string{"--enable-protected-configs", "yes"}, args...) // as with processes
 	if m.clientPorts {
 		m.Args = append(m.Args, "--metrics-bind", "0.0.0.0")
 	}

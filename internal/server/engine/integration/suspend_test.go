@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"vermilion/internal/server/servertest"
+	"vermilion/internal/testutil/testclock"
 )
 
 // longSearch finds the elements 0 and 1 of the set that addCircle creates.
@@ -28,6 +29,7 @@ func addCircle(c *servertest.Client) {
 // While a search is offloaded, the only loop serves other clients. The reply reflects their changes, and the client's
 // later commands run after the search.
 func TestOffloadedSearch(t *testing.T) {
+	testclock.Real(t) // freeing a set spins until its searches have ended, which would stop the simulated clock
 	for _, c := range []struct{ search, meanwhile, want string }{
 		{longSearch, "PING", "*[$0 $1 ]"},
 		{longSearch, "VREM v 0", "*[$1 $2 ]"},
@@ -41,29 +43,27 @@ func TestOffloadedSearch(t *testing.T) {
 	} {
 		t.Run(c.meanwhile, func(t *testing.T) {
 			t.Parallel()
-			servertest.Run(t, func(t *testing.T) {
-				s := servertest.Start(t, 1)
-				searcher, other := s.Dial(), s.Dial()
-				addCircle(searcher)
-				release := s.HoldSearches()
-				searcher.Send(strings.Fields(c.search)...)
-				searcher.Send("ECHO", "behind")
-				other.AwaitField("blocked_clients", "1")
-				for line := range strings.SplitSeq(c.meanwhile, ";") {
-					other.Line(line)
-				}
-				release()
-				if got := servertest.Flat(searcher.Receive()); !strings.Contains(got, c.want) {
-					t.Errorf("the search replies %s, want %s", got, c.want)
-				}
-				if got := searcher.Receive().Str; got != "behind" {
-					t.Errorf("the next reply is %q", got)
-				}
-				other.Line("ACL SETUSER default +vsim")
-				other.Line("DEL v")
-				other.Line("VADD v VALUES 2 1 1 last")
-				searcher.Want(longSearch, "*[$last ]") // no state is left from the previous search
-			})
+			s := servertest.Start(t, 1)
+			searcher, other := s.Dial(), s.Dial()
+			addCircle(searcher)
+			release := s.HoldSearches()
+			searcher.Send(strings.Fields(c.search)...)
+			searcher.Send("ECHO", "behind")
+			other.AwaitField("blocked_clients", "1")
+			for line := range strings.SplitSeq(c.meanwhile, ";") {
+				other.Line(line)
+			}
+			release()
+			if got := servertest.Flat(searcher.Receive()); !strings.Contains(got, c.want) {
+				t.Errorf("the search replies %s, want %s", got, c.want)
+			}
+			if got := searcher.Receive().Str; got != "behind" {
+				t.Errorf("the next reply is %q", got)
+			}
+			other.Line("ACL SETUSER default +vsim")
+			other.Line("DEL v")
+			other.Line("VADD v VALUES 2 1 1 last")
+			searcher.Want(longSearch, "*[$last ]") // no state is left from the previous search
 		})
 	}
 }
