@@ -10,8 +10,8 @@ var gateCampaigns = campaigns{scale: 0.05}
 
 // gateSuites has the patterns of the tests with real processes that the gate adds to quickSuites, by package.
 var gateSuites = map[string]string{
-	"test/compatibility": "^Test", // stored data must keep loading
-	// These plant faults, to show that the checks of their suites would notice them.
+	"test/compatibility": "^TestFixtures$", // stored data must keep loading
+	// This plants a fault, to show that the verification of a group would notice it.
 	"test/crossfeature": "^TestContinuousVerification$",
 }
 

@@ -45,6 +45,9 @@ func (c *contents) apply(e edit) {
 		*c = contents{bytes: slices.Clone(c.bytes)}
 	}
 	if grow := e.off + int64(len(e.data)) - c.size(); grow > 0 {
+		if len(c.bytes)+int(grow) > cap(c.bytes) { // append would copy a large file again after each quarter
+			c.bytes = slices.Grow(c.bytes, max(int(grow), len(c.bytes)))
+		}
 		c.bytes = append(c.bytes, make([]byte, grow)...)
 	}
 	if e.truncate {

@@ -5,6 +5,8 @@ import (
 	"crypto/sha256"
 	"crypto/subtle"
 	"sync"
+
+	"vermilion/internal/base/simtime"
 )
 
 // iterations is the cost of testing one guess against a proof, in rounds of PBKDF2 with SHA-256.
@@ -15,13 +17,23 @@ type Password struct {
 	text   string
 	digest [sha256.Size]byte
 
-	keys    sync.Map // from a salt to a function that returns the key, and is slow at the first call
-	holders sync.Map // the public keys, as strings, of the nodes that have proved it
+	keys    *sync.Map // from a keyID to a function that returns the key, and is slow at the first call
+	holders sync.Map  // the public keys, as strings, of the nodes that have proved it
 }
+
+// A keyID is what a key is derived from.
+type keyID struct{ text, salt string }
+
+// simulatedKeys is shared by the Passwords of simulated servers, of which one process starts thousands.
+var simulatedKeys sync.Map
 
 // NewPassword returns the Password with a text, which may be empty.
 func NewPassword(text string) *Password {
-	return &Password{text: text, digest: sha256.Sum256([]byte(text))}
+	p := &Password{text: text, digest: sha256.Sum256([]byte(text)), keys: new(sync.Map)}
+	if simtime.Enabled() {
+		p.keys = &simulatedKeys
+	}
+	return p
 }
 
 // key returns the key for the proofs within a group or a cluster, whose name is the salt.
@@ -29,7 +41,7 @@ func (p *Password) key(salt string) []byte {
 	if p.text == "" {
 		return make([]byte, sha256.Size) // the same to HMAC as an empty key, which FIPS 140-only mode refuses
 	}
-	derive, _ := p.keys.LoadOrStore(salt, sync.OnceValue(func() []byte {
+	derive, _ := p.keys.LoadOrStore(keyID{p.text, salt}, sync.OnceValue(func() []byte {
 		key, err := pbkdf2.Key(sha256.New, p.text, []byte("Vermilion Raft bus "+salt), iterations, sha256.Size)
 		if err != nil {
 			panic(err) // the lengths of the salt and the key are valid
