@@ -36,9 +36,10 @@ linters:
       verbose: true # name functions as this list does
       # Writing, syncing, renaming and closing a file are absent on purpose: each such call must be decided by itself.
       exclude-functions:
-        # Closing a socket, or something that can only be read, loses nothing.
+        # Closing a socket, a pipe, or something that can only be read, loses nothing.
         - (io.ReadCloser).Close
         - (*io.PipeReader).Close
+        - (*io.PipeWriter).Close
         - (net.Conn).Close
         - (*net.conn).Close
         - (net.Listener).Close

@@ -79,8 +79,9 @@ func TestChecksumsOnlyGrow(t *testing.T) {
 func TestEachArchiveIsChecked(t *testing.T) {
 	archives, err := filepath.Glob(release("*").file("*.zip"))
 	must(t, err)
+	all := slices.Concat(fixtures, groupFixtures)
 	for _, archive := range archives {
-		if !slices.ContainsFunc(fixtures, func(f fixture) bool { return f.name+".zip" == filepath.Base(archive) }) {
+		if !slices.ContainsFunc(all, func(f fixture) bool { return f.name+".zip" == filepath.Base(archive) }) {
 			t.Errorf("no test loads %s", archive)
 		}
 	}

@@ -49,11 +49,6 @@ var fixtures = []fixture{
 	{"feed", writeFeed, checkFeed},
 	{"backup", writeBackup, checkBackup},
 	{"encrypted-backup", writeEncryptedBackup, checkEncryptedBackup},
-	{"group", writeGroup, checkGroup},
-	{"killed-group", writeKilledGroup, checkKilledGroup},
-	{"raised-group", writeRaisedGroup, checkRaisedGroup},
-	{"group-with-standbys", writeGroupWithStandbys, checkGroupWithStandbys},
-	{"durable-cluster", writeDurableCluster, checkDurableCluster},
 	{"configuration", writeConfiguration, checkConfiguration},
 	{"password", writePassword, checkPassword},
 	{"parameters", writeParameters, checkParameters},
@@ -63,13 +58,25 @@ var fixtures = []fixture{
 	{"sentinel", writeSentinel, checkSentinel},
 }
 
+// groupFixtures take far longer, because each starts several servers that elect a leader.
+var groupFixtures = []fixture{
+	{"group", writeGroup, checkGroup},
+	{"killed-group", writeKilledGroup, checkKilledGroup},
+	{"raised-group", writeRaisedGroup, checkRaisedGroup},
+	{"group-with-standbys", writeGroupWithStandbys, checkGroupWithStandbys},
+	{"durable-cluster", writeDurableCluster, checkDurableCluster},
+}
+
 // A release is a commit that has a directory in testdata.
 type release string
 
 func (r release) file(name string) string { return filepath.Join("testdata", string(r), name) }
 
-// TestFixtures loads the archives that exist. TestFilesAreUnchanged fails if one is missing.
-func TestFixtures(t *testing.T) {
+func TestFixtures(t *testing.T)         { testFixtures(t, fixtures) }
+func TestFixturesOfGroups(t *testing.T) { testFixtures(t, groupFixtures) }
+
+// testFixtures loads the archives that exist. TestFilesAreUnchanged fails if one is missing.
+func testFixtures(t *testing.T, fixtures []fixture) {
 	if *generate != "" {
 		t.Cleanup(func() { appendChecksums(t, release(*generate)) })
 	}

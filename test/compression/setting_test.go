@@ -276,6 +276,7 @@ func TestStalledMigrationIsBounded(t *testing.T) {
 	source, target := startShards(t, 500)
 	from, to := source.Client(t), target.Client(t)
 	from.Must(t, "CONFIG", "SET", "maxmemory", "10mb", "rdbcompression", "no", "rdb-key-save-delay", "10000000")
+	defer from.Must(t, "CONFIG", "SET", "rdb-key-save-delay", "0") // for the save at shutdown
 	from.Must(t, "CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "3300", "3300", "NODE", idOf(t, to))
 	oracle.Eventually(t, "the scan has begun", func() bool { return to.InfoInt(t, "compressed_values") != 0 })
 	// Nothing is sent while a script runs.

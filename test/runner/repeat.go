@@ -70,7 +70,7 @@ func besideBusyLoops(run func(*job) error) func(*job) error {
 		var spinning sync.WaitGroup
 		for range loops {
 			spinning.Go(func() {
-				for !done.Load() { //nolint:staticcheck // the point is to spin
+				for !done.Load() {
 				}
 			})
 		}
