@@ -42,6 +42,7 @@ func awaitFile(t *testing.T, n *deploytest.Node, name, text string) {
 // crashProcess is like crash.
 func crashProcess(t *testing.T, master *deploytest.Node) {
 	t.Helper()
+	oracle.Want(t, master, "OK", "CONFIG", "SET", "journal", "no") // see rareSaves
 	write(t, master, "old", 1)
 	oracle.Want(t, master, "OK", "SAVE")
 	write(t, master, "new", 1)

@@ -18,7 +18,7 @@ func logged(t *testing.T, server *oracle.Server, text string) {
 func TestSharedSnapshotFile(t *testing.T) {
 	t.Parallel()
 	master := start(t, oracle.Ours(t), "--repl-diskless-sync", "no", "--rdb-version", "10",
-		"--rdb-key-save-delay", "10000", "--rdb-del-sync-files", "yes")
+		"--rdb-key-save-delay", "10000", "--rdb-del-sync-files", "yes", "--save", "") // save rules would keep the file
 	m := master.Client(t)
 	m.Must(t, "DEBUG", "POPULATE", "10000")
 	first := replicaOf(t, master)

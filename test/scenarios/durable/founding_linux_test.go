@@ -79,9 +79,10 @@ func TestReturnToSingleServer(t *testing.T) {
 			g := grouptest.New(t, grouptest.Options{Args: args})
 			n := g.Nodes[1]
 			saveData(t, oracle.Ours(t), n.Dir, args, [][]string{{"SET", "k", "before the group"}})
+			saved := len(matches(n.Dir, "dump.rdb")) + len(matches(n.Dir, "appendonlydir"))
 			startAll(t, g)
-			if len(matches(n.Dir, "*.kept-*")) != 1 || len(matches(n.Dir, "dump.rdb")) != 0 {
-				t.Errorf("the founder has not retired its file: %q", matches(n.Dir, "*"))
+			if len(matches(n.Dir, "*.kept-*")) != saved || len(matches(n.Dir, "dump.rdb")) != 0 {
+				t.Errorf("the founder has not retired its files: %q", matches(n.Dir, "*"))
 			}
 			g.Must(t, "SET", "k", "in the group")
 			g.AwaitSameDigest(t)
