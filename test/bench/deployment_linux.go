@@ -39,9 +39,6 @@ type deployment struct {
 // masterHost is the address by which its peers know the first process.
 const masterHost = "127.0.0.10"
 
-// defaultSave is the servers' default for save, which package oracle turns off.
-const defaultSave = "3600 1 300 100 60 10000"
-
 var failureTimeoutMS = strconv.FormatInt(failureTimeout.Milliseconds(), 10)
 
 // A peer is a process of a deployment.
@@ -77,7 +74,7 @@ func deploySingle(d *deployment) error {
 	if err != nil {
 		return err
 	}
-	args := []string{"--bind", "127.0.0.1", "--port", strconv.Itoa(port), "--appendonly", "yes"}
+	args := []string{"--bind", "127.0.0.1", "--port", strconv.Itoa(port), "--appendonly", "yes", "--save", ""}
 	launch := func() (*oracle.Server, error) {
 		s, err := oracle.Launch(d.bin, d.dir, oracle.Options{Args: args})
 		if err == nil {
@@ -124,7 +121,7 @@ func deployGroup(d *deployment) error {
 
 // deploySentinel starts a master, two replicas and three Sentinels.
 func deploySentinel(d *deployment) error {
-	servers, err := d.startPeers(3, "replica-announce-ip $HOST", "--save", defaultSave)
+	servers, err := d.startPeers(3, "replica-announce-ip $HOST")
 	if err != nil {
 		return err
 	}
@@ -151,7 +148,7 @@ func deploySentinel(d *deployment) error {
 // deployCluster starts three masters with one replica each.
 func deployCluster(d *deployment) error {
 	nodes, err := d.startPeers(6, "cluster-enabled yes\ncluster-port $BUS\ncluster-announce-ip $HOST\n"+
-		"cluster-node-timeout "+failureTimeoutMS, "--save", defaultSave)
+		"cluster-node-timeout "+failureTimeoutMS)
 	if err != nil {
 		return err
 	}

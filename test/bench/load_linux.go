@@ -46,6 +46,7 @@ func startWith(bin oracle.Binary, set *unix.CPUSet, opts oracle.Options) (*serve
 	if err != nil {
 		return nil, err
 	}
+	opts.Args = append([]string{"--save", ""}, opts.Args...)
 	opts.Wrap = func(cmd *exec.Cmd) error { return startOn(set, cmd) }
 	s := &server{opts: opts}
 	s.dialApp = func() (*oracle.Client, error) { return s.Dial() }
