@@ -3,7 +3,8 @@
 // A campaign is a test that tries many random cases: command sequences, simulated failures, crashes. Its code states
 // the full size, and two environment variables control all campaigns at once:
 //
-//	VERMILION_SCALE  fraction of the full size to run; 0.2 by default, 1 in the full run, 0 for a single case
+//	VERMILION_SCALE  fraction of the full size to run; 0.2 by default, 0.05 in .ci/run, 1 in the full run;
+//	                 0 runs a single case
 //	VERMILION_SEED   first seed; 0 by default, "random" for a new one
 //
 // The defaults are fixed, so a run covers the same cases on every machine. test/full picks a new seed each time.
@@ -13,9 +14,9 @@
 // seed from here: rand.NewPCG(campaign.Seed(t), 0). Literal seeds are for fixtures, benchmarks and statistical bounds.
 // A seed repeats a test's random choices, but not the scheduling of its goroutines and processes.
 //
-// Property tests (rapid.Check) read RAPID_SEED and RAPID_CHECKS instead, which the standard and the full run set to
-// the seed plus 1 and to 500 times the scale. A plain "go test" gives them a new seed and 100 checks. For fuzz
-// targets, the scale sets only the time.
+// Property tests (rapid.Check) read RAPID_SEED and RAPID_CHECKS instead, which the test runner sets to the seed plus
+// 1 and to 500 times the scale. A plain "go test" gives them a new seed and 100 checks. For fuzz targets, the scale
+// sets only the time.
 package campaign
 
 import (
