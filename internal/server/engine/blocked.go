@@ -61,7 +61,7 @@ type Blocked struct {
 	heapIndex int // index in Loop.timeouts, or -1; owned by the session's loop
 
 	hasRun bool   // only the reply is outstanding; see DeferredReply
-	pushes []byte // if hasRun, what the command has pushed to its own session, which must follow the reply
+	pushes []byte // if hasRun, the messages for the session since the command began, which must follow the reply
 
 	// The outcome, for statistics.
 	durationNs int64 // time to serve the command, in ns

@@ -75,7 +75,7 @@ func (s *Session) totalMemory() int64 {
 	n += s.multiMemory() + s.roleMemory() + s.Settings.memory()
 	n += int64(s.Fieldsets.Memory) + int64(len(s.pinned))*pinOverhead
 	if s.Blocked != nil {
-		n += s.Blocked.bytes
+		n += s.Blocked.bytes + int64(cap(s.Blocked.pushes))
 	}
 	return n
 }

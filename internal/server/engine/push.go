@@ -9,8 +9,8 @@ const maxPushPerTurn = 1 << 20
 // MaxRetainedBuffer is the largest scratch buffer, in bytes, that is kept for reuse.
 const MaxRetainedBuffer = 64 << 10
 
-// Push sends the session an out-of-band message. If the session is running a command, the message is held until the
-// reply is complete.
+// Push sends the session an out-of-band message. If the session is running a command, or waits for the reply to one
+// that has run, the message is held until the reply is complete.
 func (s *Session) Push(msg []byte) {
 	l := s.Loop
 	l.pushedBytes += len(msg)
@@ -19,21 +19,38 @@ func (s *Session) Push(msg []byte) {
 		l.Worker.Observed = keyspace.EndOfLog
 		return
 	}
+	if b := s.Blocked; b != nil && b.hasRun {
+		b.pushes = append(b.pushes, msg...)
+		s.CountMemory()
+	} else {
+		s.writePush(msg)
+	}
+	lim, n := &l.Engine.Cfg.ClientOutputBufferLimit[s.Class], s.unsentWithPushes()
+	if (lim.Hard > 0 && n >= int(lim.Hard)) || (lim.Soft > 0 && n >= int(lim.Soft)) {
+		l.overLimit = append(l.overLimit, s)
+	}
+}
+
+func (s *Session) writePush(msg []byte) {
+	l := s.Loop
 	s.Conn.Write(msg)
 	s.restFrom(0)
 	l.Count.NetOutput += int64(len(msg))
 	s.account.On(l.Index).Output += int64(len(msg))
 	s.traffic.output += int64(len(msg))
-	lim := &l.Engine.Cfg.ClientOutputBufferLimit[s.Class]
-	n := s.Conn.Unsent()
 	// If the client is not keeping up, the message stays buffered, so count it as client memory.
 	if s.Buffers.Backlog > 0 || s.Conn.HasBacklog() {
-		s.Buffers.Backlog = n
+		s.Buffers.Backlog = s.Conn.Unsent()
 		s.CountMemory()
 	}
-	if (lim.Hard > 0 && n >= int(lim.Hard)) || (lim.Soft > 0 && n >= int(lim.Soft)) {
-		l.overLimit = append(l.overLimit, s)
+}
+
+// unsentWithPushes returns the size of the session's unsent output, with the messages that wait for a deferred reply.
+func (s *Session) unsentWithPushes() int {
+	if s.Blocked != nil {
+		return s.Conn.Unsent() + len(s.Blocked.pushes)
 	}
+	return s.Conn.Unsent()
 }
 
 // prependPendingPush appends the held push messages to the running session's output, so that they precede its next
@@ -65,7 +82,7 @@ func (l *Loop) EnforceClientLimits() {
 	for i, s := range l.overLimit {
 		l.overLimit[i] = nil
 		if !s.IsClosed() {
-			s.overOutputLimit(s.Conn.Unsent())
+			s.overOutputLimit(s.unsentWithPushes())
 		}
 	}
 	l.overLimit = l.overLimit[:0]
