@@ -7,10 +7,12 @@ import (
 	"go/format"
 	"go/parser"
 	"go/token"
+	"maps"
 	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -80,9 +82,13 @@ func changedTestsIn(dir, revision string) ([]string, error) {
 			pending = append(pending, users[name]...)
 		}
 	}
-	tests, err := testNames(dir)
-	return slices.DeleteFunc(tests, func(name string) bool { return !affected[name] && !affected["TestMain"] }), err
+	affectsAll := affected["TestMain"] || affected["init"]
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(now)), func(name string) bool {
+		return !testName.MatchString(name) || name == "TestMain" || !(affectsAll || affected[name])
+	}), nil
 }
+
+var testName = regexp.MustCompile(`^(Test|Fuzz|Example)`)
 
 // A declaration stands for all top-level declarations of one name. Without type checking, the methods of different
 // types cannot be told apart, so a change of one counts for all.

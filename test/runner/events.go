@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"vermilion/internal/testutil/testclock"
 	"vermilion/test/oracle"
 )
 
@@ -219,12 +220,17 @@ func (l *eventLog) addFailure(id testID) {
 // logLine matches a line printed by t.Log or t.Skip.
 var logLine = regexp.MustCompile(`^\s+\S+\.go:\d+: (.+)`)
 
-// skipReason returns the first line of the last message in the output of a skipped test.
+// skipReason returns the first line of the last message in the output of a skipped test. A message that decides in
+// which pass the test runs takes precedence, because a cleanup may log after it.
 func skipReason(output []string) string {
-	for _, line := range slices.Backward(output) {
+	reason := "no reason given"
+	for _, line := range output {
 		if match := logLine.FindStringSubmatch(line); match != nil {
-			return match[1]
+			reason = match[1]
+		}
+		if isPostponed(reason) || reason == testclock.NeedsSimulated {
+			break
 		}
 	}
-	return "no reason given"
+	return reason
 }

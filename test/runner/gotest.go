@@ -157,8 +157,8 @@ func (r testRun) command(pkg, raceReports string) command {
 	switch {
 	case r.stamp == "":
 		flags = append(flags, "-count="+strconv.Itoa(count))
-	case moduleOf("./"+pkg) != ".":
-		// The go command notices neither a change of the programs that a test starts, nor of a file outside the test's
+	case !inTree(pkg, "internal"):
+		// The go command notices neither a change of the programs that these tests start, nor of a file outside their
 		// module. This pattern matches no test, but it is part of the key under which the result is cached.
 		flags = append(flags, "-skip="+r.stamp)
 	}
@@ -221,7 +221,7 @@ func (r testRun) replayRace(pkg string) command {
 
 // replay returns the command that reruns one test, or the whole package if testName is empty.
 func (r testRun) replay(pkg, testName string) command {
-	flags := []string{"-count=1"}
+	flags := []string{"-count=" + strconv.Itoa(max(1, r.count))}
 	if testName != "" {
 		flags = append(flags, "-run", "^"+testName+"$")
 	}

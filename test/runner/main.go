@@ -24,8 +24,8 @@
 //
 // # Cached results
 //
-// The go command reuses the result of a package whose code and input files are unchanged. In the modules test and dist,
-// which start the programs and read the documentation, it does so only if no file of the checkout has changed. The
+// The go command reuses the result of a package whose code and input files are unchanged. Outside internal/, where
+// tests start the programs and read the documentation, it does so only if no file of the checkout has changed. The
 // tests under the race detector, the second pass of the standard run and all of the full run are never cached.
 // "go clean -testcache" discards the results.
 //

@@ -42,7 +42,7 @@ type testSet struct {
 	onlyGo func(pkg, test string) bool
 
 	postponed map[string][]string // the tests for the second pass, by package
-	finished  map[testID]bool     // the tests and subtests that the first pass has not skipped
+	first     []testResult        // all results of the first pass
 }
 
 // inTwoPasses returns the phases of a run. setup must have the phases "build" and, unless the sets need only Go,
@@ -74,13 +74,12 @@ func (s *testSet) firstPass(j *job) error {
 	r.slots = cores
 	err := r.run(j)
 
-	s.postponed, s.finished = map[string][]string{}, map[testID]bool{}
+	s.postponed, s.first = map[string][]string{}, j.tests
 	var results []testResult
 	for _, t := range j.tests {
 		top, _, _ := strings.Cut(t.name, "/")
-		s.finished[testID{t.pkg, t.name}] = t.skipped == ""
 		switch {
-		case t.skipped != testclock.NeedsReal && !t.lacksProgram():
+		case !isPostponed(t.skipped):
 			results = append(results, t)
 		case s.onlyGo != nil && (t.lacksProgram() || !s.onlyGo(t.pkg, top)):
 			t.skipped = leftToAll
@@ -115,10 +114,10 @@ func (s *testSet) secondPass(j *job) error {
 	var results []testResult
 	for _, t := range j.tests {
 		switch {
-		case t.skipped == testclock.NeedsSimulated && s.finished[testID{t.pkg, t.name}]:
+		case t.skipped == testclock.NeedsSimulated && s.hasRun(t, j.tests):
 			continue
 		case t.skipped == testclock.NeedsSimulated:
-			failures = append(failures, fmt.Errorf("%s in %s needs both clocks, so it has not run", t.name, t.pkg))
+			failures = append(failures, fmt.Errorf("%s in %s needs both clocks, so a part of it has not run", t.name, t.pkg))
 		case t.lacksProgram():
 			t.skipped = leftToAll
 		}
@@ -126,6 +125,27 @@ func (s *testSet) secondPass(j *job) error {
 	}
 	j.tests = results
 	return errors.Join(failures...)
+}
+
+// hasRun reports whether nothing is lost because the second pass has skipped a simulated test: the first pass has run
+// it, and the second has reached those of its subtests that the first has left.
+func (s *testSet) hasRun(simulated testResult, second []testResult) bool {
+	found := false
+	for _, t := range s.first {
+		isSame := func(other testResult) bool { return other.pkg == t.pkg && other.name == t.name }
+		isInside := t.pkg == simulated.pkg && inTree(t.name, simulated.name)
+		if isSame(simulated) {
+			found = t.skipped == ""
+		} else if isInside && isPostponed(t.skipped) && !slices.ContainsFunc(second, isSame) {
+			return false
+		}
+	}
+	return found
+}
+
+// isPostponed reports whether a test that the first pass has skipped for this reason belongs to the second.
+func isPostponed(reason string) bool {
+	return reason == testclock.NeedsReal || strings.HasPrefix(reason, oracletest.MissingPrefix)
 }
 
 func (t testResult) lacksProgram() bool {

@@ -83,6 +83,16 @@ func TestFirstPassDoesNotNeedTheInstallation(t *testing.T) {
 func TestTestThatNeitherPassRunsIsAFailure(t *testing.T) {
 	output, _ := runSet(t, &testSet{}, nil, `
 		func TestPlain(t *testing.T) { did(t) }
-		func TestBoth(t *testing.T) { real(t); simulated(t) }`)
-	wantOutput(t, output, "FAIL\ttests, real clock: TestBoth in a needs both clocks")
+		func TestBoth(t *testing.T) { real(t); simulated(t) }
+		func TestNested(t *testing.T) { simulated(t); t.Run("real", real) }`)
+	wantOutput(t, output, "FAIL\ttests, real clock: TestBoth in a needs both clocks", "TestNested in a needs both")
+}
+
+func TestCleanupDoesNotHideWhyATestIsSkipped(t *testing.T) {
+	_, ran := runSet(t, &testSet{}, nil, `
+		func TestPlain(t *testing.T) { did(t) }
+		func TestLogs(t *testing.T) { t.Cleanup(func() { t.Log("goodbye") }); real(t); did(t) }`)
+	if !slices.Contains(ran, "TestLogs") {
+		t.Errorf("only %s have run", ran)
+	}
 }

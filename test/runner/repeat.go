@@ -7,6 +7,7 @@ import (
 	"flag"
 	"fmt"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -38,44 +39,64 @@ func runRepeat(ctx context.Context, args []string) error {
 	return runPlan(ctx, fmt.Sprint(*count, " runs of the changed tests"), plan, nil)
 }
 
-// repeatRun returns the phases that repeat tests, which are given by package.
+// repeatRun returns the phases that repeat tests, which are given by package. They run as in the standard run, but
+// with the campaigns of the gate.
 func repeatRun(p *project, tests map[string][]string, count int) []phase {
 	s := p.server("plain", plainBuild)
-	packages := packagesOf(tests)
-	setup := []phase{{name: "install", run: install}, {name: "build", run: s.build}}
-	var repeats []phase
-	repeat := func(name string, r testRun) {
-		if len(r.packages) == 0 {
-			return
-		}
-		r.count, r.onlyIn = count, map[string]string{}
-		r.flags = []string{"-failfast"}
-		for pkg, names := range tests {
-			r.onlyIn[pkg] = exactly(names)
-		}
-		setup = thenAlone(setup, phase{name: "compile " + name, needs: built, run: r.compile})
-		repeats = append(repeats, phase{name: name, needs: setupPhases, run: besideBusyLoops(r.run)})
+	onlyIn := map[string]string{}
+	for pkg, names := range tests {
+		onlyIn[pkg] = exactly(names)
 	}
-	repeat("tests", gateCampaigns.suites(s, packages.except(invariantPackages...)))
-	repeat("invariants", gateCampaigns.tests(invariantsBuild, packages.within(invariantPackages...)))
-	return thenAlone(setup, repeats...)
+	var sets []*testSet
+	for _, set := range p.allPackages(gateCampaigns, s) {
+		set.packages = slices.DeleteFunc(set.packages, func(pkg string) bool { return onlyIn[pkg] == "" })
+		set.count, set.onlyIn, set.stamp = count, onlyIn, ""
+		set.flags = append(set.flags, "-failfast")
+		if len(set.packages) > 0 {
+			sets = append(sets, set)
+		}
+	}
+	setup := []phase{{name: "install", run: install}, {name: "build", run: s.build}}
+	phases := inTwoPasses(setup, sets)
+	var hasRun atomic.Bool
+	for i, pass := range phases {
+		if !slices.Contains(pass.needs, compiled[0]) {
+			continue
+		}
+		phases[i].run = func(j *job) error {
+			err := besideBusyLoops(func() error { return pass.run(j) })
+			if slices.ContainsFunc(j.tests, func(t testResult) bool { return t.skipped == "" }) {
+				hasRun.Store(true)
+			}
+			return err
+		}
+	}
+	return thenAlone(phases, phase{name: "a test has run", run: func(*job) error {
+		if !hasRun.Load() {
+			return errors.New("all changed tests were skipped, or belong to the full run")
+		}
+		return nil
+	}})
 }
 
-// besideBusyLoops returns the body of a phase that calls run while two threads for each core spin.
-func besideBusyLoops(run func(*job) error) func(*job) error {
-	return func(j *job) error {
-		loops := 2 * runtime.NumCPU()
-		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(loops + 1))
-		var done atomic.Bool
-		var spinning sync.WaitGroup
-		for range loops {
-			spinning.Go(func() {
-				for !done.Load() {
-				}
-			})
-		}
-		defer spinning.Wait()
-		defer done.Store(true)
-		return run(j)
+// spinning lets one phase at a time have busy loops.
+var spinning sync.Mutex
+
+// besideBusyLoops calls run while two threads for each core spin.
+func besideBusyLoops(run func() error) error {
+	spinning.Lock()
+	defer spinning.Unlock()
+	loops := 2 * runtime.NumCPU()
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(loops + 1))
+	var done atomic.Bool
+	var threads sync.WaitGroup
+	for range loops {
+		threads.Go(func() {
+			for !done.Load() {
+			}
+		})
 	}
+	defer threads.Wait()
+	defer done.Store(true)
+	return run()
 }

@@ -36,12 +36,14 @@ func TestDeleted(t *testing.T) {}`
 	writeFile(t, "a/a_test.go", header+after)
 	writeFile(t, "new folder/a_test.go", header+test)
 	writeFile(t, "moved/b_test.go", header+test)
-	writeFile(t, "main/main_test.go", header+"func TestMain(m *testing.M) {}")
+	writeFile(t, "main/main_test.go", header+"func TestMain(m *testing.M) {}; func Example() {}")
 	os.Remove("moved/a_test.go")
 	os.RemoveAll("gone")
 
 	got, err := changedTests("HEAD")
-	want := map[string][]string{"a": {"TestEdited", "TestUsesHelper"}, "new folder": {"TestA"}, "main": {"TestA"}}
+	want := map[string][]string{
+		"a": {"TestEdited", "TestUsesHelper"}, "new folder": {"TestA"}, "main": {"Example", "TestA"},
+	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, %v; want %v", got, err, want)
 	}
@@ -56,5 +58,5 @@ func TestRepeatingFindsARareFailure(t *testing.T) {
 		func TestOther(t *testing.T) { t.Error("not selected") }`})
 	r := testRun{packages: packageSet{"a"}, onlyIn: map[string]string{"a": exactly([]string{"TestRare"})}, count: 3}
 	output, _ := runAndReport(t, phase{name: "a", run: r.run})
-	wantOutput(t, output, "the third run", "\n2 passed, 1 failed")
+	wantOutput(t, output, "the third run", "\n2 passed, 1 failed", "go test -count=3 -run '^TestRare$' ./a\n")
 }

@@ -122,7 +122,7 @@ func TestRunSpansModules(t *testing.T) {
 
 func TestCachedResultsFollowTheFiles(t *testing.T) {
 	enterModule(t, map[string]string{
-		"unit/a_test.go": `func TestA(t *testing.T) {}`,
+		"internal/unit/a_test.go": `func TestA(t *testing.T) {}`,
 		"test/guide/a_test.go": `import "os"
 			func TestA(t *testing.T) {
 				if text, _ := os.ReadFile("../../guide"); string(text) != "right" { t.Fail() }
@@ -134,7 +134,7 @@ func TestCachedResultsFollowTheFiles(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		r := testRun{packages: packageSet{"unit", "test/guide"}, stamp: stamp}
+		r := testRun{packages: packageSet{"internal/unit", "test/guide"}, stamp: stamp}
 		output, _ = runAndReport(t, phase{name: "a", run: r.run})
 		return output
 	}
