@@ -21,12 +21,11 @@ var lint = phase{name: "lint", needs: slices.Concat(installed, compiled), run: c
 // gateRun returns the phases of the gate that follow the quick run.
 func gateRun(p *project) []phase {
 	s := p.server("plain", plainBuild)
-	sets := p.allPackages(gateCampaigns, s)
+	sets := narrow(p.allPackages(gateCampaigns, s), func(pkg string) bool {
+		return pkg != smokeSuite && !slices.Contains(quickUnits, pkg)
+	})
 	for _, set := range sets {
 		set.onlyGo = p.gateSelection()
-		set.packages = slices.DeleteFunc(set.packages, func(pkg string) bool {
-			return pkg == smokeSuite || slices.Contains(quickUnits, pkg)
-		})
 	}
 	setup := []phase{{name: "install", run: commands("test/install-tools linters")}, {name: "build", run: s.build}}
 	return inTwoPasses(setup, sets, lint)

@@ -3,7 +3,7 @@
 //
 //	test/quick               runner quick                   the quick run
 //	.ci/run                  runner quick, runner gate      the gate
-//	test/all                 runner standard                the standard run
+//	test/all [DIR...]        runner standard [DIR...]       the standard run, or its packages in some directories
 //	test/full [PART...]      runner full [PART...]          the full run, or some of its parts
 //	test/repeat [REVISION]   runner repeat [REVISION]       the changed tests, many times, on a busy machine
 //
@@ -70,15 +70,15 @@ func run(ctx context.Context, args []string) error {
 		return runPlan(ctx, "the quick run", quickRun, gateBudgets)
 	case slices.Equal(args, []string{"gate"}):
 		return runPlan(ctx, "the gate", gateRun, gateBudgets)
-	case slices.Equal(args, []string{"standard"}):
-		return runPlan(ctx, "the standard run", standardRun, nil)
+	case len(args) >= 1 && args[0] == "standard":
+		return runStandard(ctx, args[1:])
 	case len(args) >= 1 && args[0] == "full":
 		return runFull(ctx, args[1:])
 	case len(args) >= 1 && args[0] == "repeat":
 		return runRepeat(ctx, args[1:])
 	}
-	return errors.New("usage: test/quick\n       .ci/run\n       test/all\n       test/full [PART...]\n       " +
-		repeatUsage)
+	return errors.New("usage: test/quick\n       .ci/run\n       test/all [DIR...]\n       test/full [PART...]\n" +
+		"       " + repeatUsage)
 }
 
 // runPlan runs the phases returned by makePhases and prints the report. limits may be nil.

@@ -45,6 +45,14 @@ type testSet struct {
 	first     []testResult        // all results of the first pass
 }
 
+// narrow returns the sets with only the packages that keep accepts, and without the sets that are then empty.
+func narrow(sets []*testSet, keep func(pkg string) bool) []*testSet {
+	return slices.DeleteFunc(sets, func(s *testSet) bool {
+		s.packages = slices.DeleteFunc(slices.Clone(s.packages), func(pkg string) bool { return !keep(pkg) })
+		return len(s.packages) == 0
+	})
+}
+
 // inTwoPasses returns the phases of a run. setup must have the phases "build" and, unless the sets need only Go,
 // "install". beside runs together with the first passes.
 func inTwoPasses(setup []phase, sets []*testSet, beside ...phase) []phase {
@@ -117,7 +125,8 @@ func (s *testSet) secondPass(j *job) error {
 		case t.skipped == testclock.NeedsSimulated && s.hasRun(t, j.tests):
 			continue
 		case t.skipped == testclock.NeedsSimulated:
-			failures = append(failures, fmt.Errorf("%s in %s needs both clocks, so a part of it has not run", t.name, t.pkg))
+			err := fmt.Errorf("%s in %s needs both clocks, so it has not run in full", t.name, t.pkg)
+			failures = append(failures, err)
 		case t.lacksProgram():
 			t.skipped = leftToAll
 		}

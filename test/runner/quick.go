@@ -4,9 +4,8 @@ package main
 var (
 	// quickUnits are the packages that the quick run tests in place of the gate.
 	quickUnits = packageSet{
-		"internal/server/scripting", "internal/server/replication/master", "internal/server/replication/replica",
-		"internal/protocol/sentinel", "internal/protocol/replication", "internal/persist/wal",
-		"internal/persist/aof", "internal/persist/rdb", "internal/acl", "internal/net/resp",
+		"internal/server/replication/master", "internal/protocol/sentinel", "internal/protocol/replication",
+		"internal/persist/wal", "internal/persist/aof", "internal/persist/rdb", "internal/acl", "internal/net/resp",
 		"internal/tools/backup/repository", "internal/tools/migrate", "internal/testutil/archtest", "redistest",
 	}
 

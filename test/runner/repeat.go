@@ -47,14 +47,10 @@ func repeatRun(p *project, tests map[string][]string, count int) []phase {
 	for pkg, names := range tests {
 		onlyIn[pkg] = exactly(names)
 	}
-	var sets []*testSet
-	for _, set := range p.allPackages(gateCampaigns, s) {
-		set.packages = slices.DeleteFunc(set.packages, func(pkg string) bool { return onlyIn[pkg] == "" })
+	sets := narrow(p.allPackages(gateCampaigns, s), func(pkg string) bool { return onlyIn[pkg] != "" })
+	for _, set := range sets {
 		set.count, set.onlyIn, set.stamp = count, onlyIn, ""
 		set.flags = append(set.flags, "-failfast")
-		if len(set.packages) > 0 {
-			sets = append(sets, set)
-		}
 	}
 	setup := []phase{{name: "install", run: install}, {name: "build", run: s.build}}
 	phases := inTwoPasses(setup, sets)

@@ -244,7 +244,8 @@ func TestPatternsNameTests(t *testing.T) {
 func TestPlansAreWellFormed(t *testing.T) {
 	p := openRealProject(t)
 	plans := map[string][]phase{
-		"quick": quickRun(p), "gate": gateRun(p), "standard": standardRun(p),
+		"quick": quickRun(p), "gate": gateRun(p), "standard": standardRun(p, nil),
+		"narrow": standardRun(p, []string{"internal/acl"}),
 		"repeat": repeatRun(p, map[string][]string{"internal/acl": {"TestA"}, "internal/types": {"TestB"}}, 2),
 	}
 	for _, part := range parts {

@@ -1,6 +1,9 @@
 package main
 
 import (
+	"context"
+	"fmt"
+	"path"
 	"slices"
 
 	"vermilion/internal/testutil/campaign"
@@ -63,9 +66,25 @@ const (
 		"TestClientStateIsCharged"
 )
 
+// runStandard performs the standard run for the packages in some directory trees, or all of it if there are none.
+func runStandard(ctx context.Context, trees []string) error {
+	p, err := openProject()
+	if err != nil {
+		return err
+	}
+	for i, tree := range trees {
+		trees[i] = path.Clean(tree)
+		if len(p.testedPackages().except(fullRunSuites...).within(trees[i])) == 0 {
+			return fmt.Errorf("the standard run has no tests in %s; name a directory such as internal/acl", tree)
+		}
+	}
+	return runPlan(ctx, "the standard run", func(p *project) []phase { return standardRun(p, trees) }, nil)
+}
+
 // standardRun returns the phases of the standard run: all that the gate has, with larger campaigns, and what it leaves
-// out.
-func standardRun(p *project) []phase {
+// out. If there are trees, it has only their packages, and no linters.
+func standardRun(p *project, trees []string) []phase {
+	isWanted := func(pkg string) bool { return len(trees) == 0 || len(packageSet{pkg}.within(trees...)) > 0 }
 	c := campaigns{scale: campaign.DefaultScale}
 	plain, checked := p.server("plain", plainBuild), p.server("checked", checkedBuild)
 
@@ -78,6 +97,7 @@ func standardRun(p *project) []phase {
 	worlds.only = worldTests
 	load := c.scaled(0.5).suites(checked, p.blackBoxSuites().within(loadSuites...))
 	load.only = loadTests
+	load.packages = slices.DeleteFunc(load.packages, func(pkg string) bool { return !isWanted(pkg) })
 
 	sets := slices.Concat(p.allPackages(c, plain), []*testSet{
 		{name: "unit tests, race", testRun: units},
@@ -85,6 +105,14 @@ func standardRun(p *project) []phase {
 		{name: "worlds, race", testRun: worlds},
 	})
 	setup := []phase{{name: "install", run: install}, {name: "build", run: plain.build}}
-	phases := inTwoPasses(setup, sets, lint, phase{name: "build, race", needs: compiled, run: checked.build})
+	var beside []phase
+	if len(trees) == 0 {
+		beside = append(beside, lint)
+	}
+	if len(load.packages) == 0 {
+		return inTwoPasses(setup, narrow(sets, isWanted), beside...)
+	}
+	beside = append(beside, phase{name: "build, race", needs: compiled, run: checked.build})
+	phases := inTwoPasses(setup, narrow(sets, isWanted), beside...)
 	return thenAlone(phases, phase{name: "load, race", needs: []string{"install", "build, race"}, run: load.run})
 }
