@@ -13,6 +13,10 @@ var gateSuites = map[string]string{
 	"test/compatibility": "^TestFixtures$", // stored data must keep loading
 	// This plants a fault, to show that the verification of a group would notice it.
 	"test/crossfeature": "^TestContinuousVerification$",
+	// These are short, and reach parts of the server that no simulated test does.
+	"test/audit":      "^TestAdministrativeCommands$|^TestLoginsAndDenials$|^TestReplicaRecordsNothingOfItsMaster$",
+	"test/encryption": "^TestCertificateNamesUser$|^TestCertificateIsReloaded$",
+	"test/robustness": "^TestMixedLoad$|^TestRandomBytes$",
 }
 
 // lint is the phase of the linters. It reuses what has been compiled for the tests.
