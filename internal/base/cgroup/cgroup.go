@@ -55,7 +55,8 @@ func lowest(limit int64, dirs []string, names ...string) int64 {
 // how many it may use together with swap.
 func Memory(root string, ram, swap int64) (physical, total int64) {
 	dirs := Dirs(root, "memory")
-	physical = lowest(ram, dirs, "memory.max", "memory.limit_in_bytes")
+	// Above memory.high, the kernel slows the process down until it is as good as stopped.
+	physical = lowest(ram, dirs, "memory.max", "memory.high", "memory.limit_in_bytes")
 	total = physical + lowest(swap, dirs, "memory.swap.max")
 	return physical, lowest(total, dirs, "memory.memsw.limit_in_bytes")
 }

@@ -22,6 +22,10 @@ func TestMemory(t *testing.T) {
 			service + "memory.max": "2000\n", service + "memory.swap.max": "max\n",
 			"sys/fs/cgroup/system.slice/other.service/memory.max": "10\n",
 		}, 2000, 2000 + swap},
+		"MemoryHigh": {map[string]string{
+			"proc/self/cgroup":     "0::/system.slice/redis.service\n",
+			service + "memory.max": "2000\n", service + "memory.high": "1500\n",
+		}, 1500, 1500 + swap},
 		"slice": {map[string]string{
 			"proc/self/cgroup":     "0::/system.slice/redis.service\n",
 			service + "memory.max": "max\n", "sys/fs/cgroup/system.slice/memory.max": "3000\n",

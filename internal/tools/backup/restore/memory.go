@@ -94,6 +94,7 @@ func availableMemory() int64 {
 	for _, dir := range cgroup.Dirs("/", "memory") {
 		applyGroup(dir, "memory.limit_in_bytes", "total_rss ")
 		applyGroup(dir, "memory.max", "anon ")
+		applyGroup(dir, "memory.high", "anon ")
 	}
 	return available
 }
