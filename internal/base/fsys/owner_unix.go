@@ -9,9 +9,13 @@ import (
 
 // inheritOwner gives f the owner and group of the file that it replaces, as far as the process is permitted to.
 func inheritOwner(f File, old os.FileInfo) (keptGroup bool) {
-	stat, ok := old.Sys().(*syscall.Stat_t)
-	if !ok || f.Chown(int(stat.Uid), int(stat.Gid)) == nil {
+	want, ok := old.Sys().(*syscall.Stat_t)
+	if !ok || f.Chown(int(want.Uid), int(want.Gid)) == nil {
 		return true
 	}
-	return f.Chown(-1, int(stat.Gid)) == nil // an unprivileged member of the group can still set the group
+	// An unprivileged member of the group can still set the group. Where chown is forbidden altogether, as in a
+	// hardened systemd unit, the group is usually right already.
+	_ = f.Chown(-1, int(want.Gid))
+	info, err := f.Stat()
+	return err == nil && info.Sys().(*syscall.Stat_t).Gid == want.Gid
 }
