@@ -47,7 +47,7 @@ func Convert(dir raftdir.Dir, log *logfile.Logger) error {
 	if err != nil {
 		return err
 	}
-	defer lock.Close() //nolint:errcheck // the directory is open only for its lock
+	defer lock.Close() //nolint:errcheck // the file is open only for its lock
 	self, err := dir.ReadIdentity()
 	if err != nil || self.Format != 0 { // the last holder of the lock may have converted it
 		return err

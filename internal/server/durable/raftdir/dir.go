@@ -32,6 +32,7 @@ type Dir struct {
 
 const (
 	identityFile   = "node.json"
+	lockFile       = "lock"
 	logDirectory   = "wal"
 	snapshotPrefix = "snapshot-"
 )
@@ -63,7 +64,8 @@ func (d Dir) Lock() (fsys.File, error) {
 	if err := fsys.MkdirIfMissing(d.FS, d.Path, fsys.PrivateDirMode); err != nil {
 		return nil, err
 	}
-	f, err := d.FS.OpenFile(d.Path, os.O_RDONLY, 0)
+	// On NFS, the lock of the directory itself would cover only one machine.
+	f, err := d.FS.OpenFile(d.Join(lockFile), os.O_RDWR|os.O_CREATE, fsys.PrivateFileMode)
 	if err != nil {
 		return nil, err
 	}
@@ -71,10 +73,20 @@ func (d Dir) Lock() (fsys.File, error) {
 		_ = f.Close() // nothing has been written
 		return nil, fmt.Errorf("%s: %w; each node needs its own dir", d.Path, err)
 	}
-	if info, err := f.Stat(); err == nil { // the log and the snapshots contain requirepass
+	d.makePrivate()
+	return f, nil
+}
+
+// makePrivate takes all access to the directory from others, because the log and the snapshots contain requirepass.
+func (d Dir) makePrivate() {
+	f, err := d.FS.OpenFile(d.Path, os.O_RDONLY, 0)
+	if err != nil {
+		return
+	}
+	defer f.Close() //nolint:errcheck // nothing has been written
+	if info, err := f.Stat(); err == nil {
 		_ = f.Chmod(info.Mode() &^ 0o077) // fails if the directory is a volume that belongs to another user
 	}
-	return f, nil
 }
 
 // Open returns the node's identity and log. It creates them if the directory is new.
