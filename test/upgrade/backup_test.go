@@ -9,6 +9,7 @@ import (
 
 	"vermilion/test/deploytest"
 	"vermilion/test/oracle"
+	"vermilion/test/previous"
 )
 
 func runTool(t *testing.T, program string, args ...string) {
@@ -82,7 +83,7 @@ func TestBackup(t *testing.T) {
 			source := startPrevious(t, config...)
 			w := startWriter(t, source.Addr)
 			b := backup{source, t.TempDir(), t.TempDir()}
-			stop := b.start(t, previousProgram(t, "redis-backup"))
+			stop := b.start(t, previous.Program(t, "redis-backup"))
 			b.mark(t, "previous-backup")
 
 			stop()

@@ -5,12 +5,13 @@ import (
 
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
+	"vermilion/test/previous"
 )
 
 func groupOptions(t *testing.T) grouptest.Options {
 	t.Helper()
 	return grouptest.Options{
-		Binary: previousServer(t), Password: password, ElectionTimeout: grouptest.SteadyTimeout,
+		Binary: previous.Server(t), Password: password, ElectionTimeout: grouptest.SteadyTimeout,
 		Args: []string{"--raft-join-token", "the-join-token-of-the-upgrade-test"},
 	}
 }

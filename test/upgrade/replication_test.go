@@ -7,12 +7,13 @@ import (
 
 	"vermilion/test/deploytest"
 	"vermilion/test/oracle"
+	"vermilion/test/previous"
 )
 
 func startPrevious(t *testing.T, config ...string) *deploytest.Node {
 	t.Helper()
 	config = append([]string{"requirepass " + password, "masterauth " + password}, config...)
-	return deploytest.StartNode(t, previousServer(t), config...)
+	return deploytest.StartNode(t, previous.Server(t), config...)
 }
 
 // startShard starts a master and two replicas, of which one has an append-only file.
@@ -79,7 +80,7 @@ func TestSentinel(t *testing.T) {
 	shard := startShard(t)
 	old := shard[0]
 	// A slow machine must not cause a failover, which may lose writes.
-	sentinels := shard.StartSentinels(t, previousServer(t), "requirepass "+password,
+	sentinels := shard.StartSentinels(t, previous.Server(t), "requirepass "+password,
 		"sentinel auth-pass "+deploytest.MasterName+" "+password,
 		"sentinel down-after-milliseconds "+deploytest.MasterName+" 60000",
 		"sentinel failover-timeout "+deploytest.MasterName+" 60000")

@@ -1,4 +1,7 @@
-package upgrade
+// Package previous builds the programs of the previous release, whose commit is in the file "release". They are built
+// from the repository's history, and kept in the user's cache directory. A source tree without that history lacks them,
+// as it may lack any program.
+package previous
 
 import (
 	_ "embed"
@@ -16,20 +19,22 @@ import (
 	"vermilion/test/oracle"
 )
 
-//go:embed previous-release
-var previousRelease string
+//go:embed release
+var release string
 
 var errNoHistory = errors.New("the previous release, which is not in the git history of this source tree")
 
-func previousServer(t *testing.T) oracle.Binary {
+// Server returns the previous release of the server.
+func Server(t *testing.T) oracle.Binary {
 	t.Helper()
-	return oracle.Binary{Name: "previous", Path: previousProgram(t, "redis-server"), IsOurs: true}
+	return oracle.Binary{Name: "previous", Path: Program(t, "redis-server"), IsOurs: true}
 }
 
-func previousProgram(t *testing.T, name string) string {
+// Program returns the path of redis-server or redis-backup.
+func Program(t *testing.T, name string) string {
 	t.Helper()
 	oracletest.Program(t, "git")
-	dir, err := previousPrograms()
+	dir, err := programs()
 	if errors.Is(err, errNoHistory) {
 		oracletest.Missing(t, "%v", err)
 	}
@@ -39,9 +44,9 @@ func previousProgram(t *testing.T, name string) string {
 	return filepath.Join(dir, name)
 }
 
-// previousPrograms returns the directory with the programs of the previous release, and builds them if necessary.
-var previousPrograms = sync.OnceValues(func() (string, error) {
-	commit := strings.TrimSpace(previousRelease)
+// programs returns the directory with the programs of the previous release, and builds them if necessary.
+var programs = sync.OnceValues(func() (string, error) {
+	commit := strings.TrimSpace(release)
 	cache, err := os.UserCacheDir()
 	if err != nil {
 		return "", err
