@@ -117,7 +117,7 @@ func (srv *Server) release() {
 	w := srv.Space.NewWorker()
 	w.Exclusively(srv.persist.ShutdownBackup)
 	srv.persist.CloseGateAfterSnapshots(w, context.Background())
-	srv.persist.CloseFiles(persistence.ExitAbruptly)
+	srv.persist.CloseFiles(persistence.ExitAbruptly, false)
 	srv.Space.Release(w)
 	if srv.tier != nil {
 		srv.tier.Close()

@@ -168,7 +168,6 @@ func (srv *Server) Start() error {
 		}
 	}
 	srv.startup, srv.raftDir = srv.persist.NewStartup(), filepath.Join(srv.Cfg.Dir(), srv.Cfg.RaftDir)
-	srv.persist.ReadCrashRecord()
 	if srv.group != nil {
 		if err := srv.group.Listen(srv.raftDir); err != nil {
 			srv.Poll.Stop()
@@ -265,7 +264,7 @@ func (srv *Server) Stop() {
 	if srv.tier != nil {
 		srv.tier.Stop()
 	}
-	srv.persist.CloseCrashRecord()
+	srv.persist.StopWatching()
 	srv.slotMigration.Stop()
 	if srv.membership.Node != nil {
 		srv.membership.Node.Leave()

@@ -180,13 +180,10 @@ func (srv *Server) finishShutdown(w *keyspace.Worker, f config.ShutdownFlags) bo
 	}
 	srv.Lifecycle.Exiting.Store(true)
 	srv.persist.ShutdownBackup()
-	srv.persist.CloseFiles(srv.kindOfExit(f, mayExit))
 	// A server without persistence loses its data as in a crash, unless an operator has said what to keep.
 	isDeliberate := srv.persist.PersistenceEnabled() || f&(config.ShutdownSave|config.ShutdownNosave) != 0
 	mayLackWrites := srv.persist.Incomplete() || srv.Conditions.Any(engine.AwaitsReplicas|engine.Yielding)
-	if mayExit && isDeliberate && !mayLackWrites {
-		srv.persist.RecordShutdown()
-	}
+	srv.persist.CloseFiles(srv.kindOfExit(f, mayExit), mayExit && isDeliberate && !mayLackWrites)
 	awaitFailover := func() {}
 	if f&config.ShutdownFailover != 0 {
 		awaitFailover = srv.membership.FailoverOnShutdown()

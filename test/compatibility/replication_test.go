@@ -1,7 +1,9 @@
 package compatibility
 
 import (
+	"encoding/binary"
 	"encoding/json"
+	"math"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -18,7 +20,8 @@ import (
 const (
 	masterDir   = "master"
 	replicaDir  = "replica"
-	crashRecord = "dump.rdb.replicas"
+	stateFile   = "dump.rdb.state"
+	crashRecord = "dump.rdb.replicas" // up to version 0.1.0
 )
 
 // loseUnsavedWrites configures a server to have no journal, so that a kill takes it back to its RDB file.
@@ -54,7 +57,7 @@ func writeCrashedMaster(t *testing.T, _ release, dir string) {
 	shard := deploytest.StartShard(t, 1, loseUnsavedWrites)
 	master := shard[0].Client(t)
 	oracle.Eventually(t, "the master has recorded its replica", func() bool {
-		text, _ := os.ReadFile(filepath.Join(shard[0].Dir, crashRecord)) // it does not exist at first
+		text, _ := os.ReadFile(filepath.Join(shard[0].Dir, stateFile)) // it does not exist at first
 		return len(text) > 0
 	})
 	master.Must(t, "SET", "saved", "value")
@@ -87,6 +90,10 @@ func checkCrashedMaster(t *testing.T, _ release, dir string) {
 // with other times for a restore.
 func passOffAsOriginal(t *testing.T, dir string) {
 	file := filepath.Join(dir, crashRecord)
+	if !fsys.IsRegular(fsys.OS, file) {
+		passOffState(t, dir)
+		return
+	}
 	text := read(t, file)
 	if !strings.HasPrefix(text, "{") {
 		return
@@ -98,8 +105,23 @@ func passOffAsOriginal(t *testing.T, dir string) {
 	must(t, json.Unmarshal([]byte(text), &record))
 	must(t, os.Chtimes(filepath.Join(dir, "dump.rdb"), time.Time{}, time.Unix(0, record.RDB.ModTime)))
 	born := func(at int64) string { return `"Born":` + strconv.FormatInt(at, 10) }
-	text = strings.Replace(text, born(record.Born), born(fsys.OS.BirthTime(file)), 1)
+	text = strings.Replace(text, born(record.Born), born(fsys.OS.Times(file).Born), 1)
 	must(t, os.WriteFile(file, []byte(text), 0o600))
+}
+
+// passOffState is passOffAsOriginal for version 3 of the state, into which it writes the times of the files.
+func passOffState(t *testing.T, dir string) {
+	const rdbTimes, nextRDBTimes, ownBirth, ownModTime = 40, 104, 192, 264 // offsets
+	file := filepath.Join(dir, stateFile)
+	state := []byte(read(t, file))
+	put := func(offset int, value int64) { binary.LittleEndian.PutUint64(state[offset:], uint64(value)) }
+	for _, offset := range []int{rdbTimes, nextRDBTimes} {
+		put(offset, math.MaxInt64)
+		put(offset+8, fsys.OS.Times(filepath.Join(dir, "dump.rdb")).Born)
+	}
+	put(ownBirth, fsys.OS.Times(file).Born)
+	put(ownModTime, math.MaxInt64)
+	must(t, os.WriteFile(file, state, 0o600))
 }
 
 // writeReplicatedAOF writes the AOFs of a master and its replica, and a backup, all of which have the same writes.
@@ -153,7 +175,7 @@ func writeKeptCopies(t *testing.T, _ release, dir string) {
 }
 
 func checkKeptCopies(t *testing.T, _ release, dir string) {
-	copies, err := filepath.Glob(filepath.Join(dir, "*kept-resync*"))
+	copies, err := filepath.Glob(filepath.Join(dir, "dump.rdb.kept-*"))
 	if err != nil || len(copies) == 0 {
 		t.Fatalf("the fixture has no copies: %v", err)
 	}

@@ -152,7 +152,10 @@ func TestTouchedSnapshotIsNoRestore(t *testing.T) {
 	play(t, withAOF, func(s server, _ *world.World) {
 		s.do("SET early 1", "SAVE", "SET late 1")
 		s.Kill()
-		s.restore(s.backUp("dump.rdb"))
+		time.Sleep(time.Second)
+		if err := s.Disk().Chtimes(world.Dir+"/dump.rdb", time.Now(), time.Now()); err != nil {
+			s.t.Fatal(err)
+		}
 		s.Start()
 		s.wantKeys("early", "late")
 	})

@@ -313,19 +313,20 @@ func TestCommandsThatAreHiddenFromClients(t *testing.T) {
 	})
 }
 
-func TestLostFilesAreReported(t *testing.T) {
-	for _, pattern := range []string{"dump.rdb", "dump.rdb.state", "dump.rdb.journal.*"} {
+func TestWriteRenewsAJournalThatHasLostAFile(t *testing.T) {
+	for pattern, status := range map[string]string{"dump.rdb": "err", "dump.rdb.state": "ok", "dump.rdb.journal.*": "err"} {
 		t.Run(pattern, func(t *testing.T) {
 			play(t, "", func(s server, _ *world.World) {
 				s.do("SET a 1", "SAVE")
-				s.Remove(s.wantFiles(pattern, 1)[0])
-				s.set("b")
-				s.AwaitInfo("journal_last_write_status", "err")
-				s.do("SAVE", "SET c 1")
 				time.Sleep(2 * time.Second)
+				s.Remove(s.wantFiles(pattern, 1)[0])
+				time.Sleep(2 * time.Second)
+				s.wantInfo("journal_last_write_status", status)
+				s.set("b")
+				time.Sleep(time.Second)
 				s.wantInfo("journal_active", "1")
 				s.crash()
-				s.wantKeys("a", "b", "c")
+				s.wantKeys("a", "b")
 			})
 		})
 	}

@@ -162,7 +162,8 @@ func TestAppendOnlyFileWithoutManifestIsKept(t *testing.T) {
 func TestPromotedEmptyReplicaKeepsOldFile(t *testing.T) {
 	for file, args := range map[string][]string{"dump.rdb": nil, "appendonlydir": {"--appendonly", "yes"}} {
 		t.Run(file, func(t *testing.T) {
-			c := &cell{subject: &subject{t: t, dir: t.TempDir(), keys: 300, tcp: true, args: append(args, "--save", "3600 1")}}
+			noCopy := []string{"--save", "3600 1", "--repl-rollback-protection", "no"}
+			c := &cell{subject: &subject{t: t, dir: t.TempDir(), keys: 300, tcp: true, args: append(args, noCopy...)}}
 			c.fill()
 			c.control = c.client()
 			for _, s := range states {

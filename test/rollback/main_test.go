@@ -2,13 +2,11 @@ package rollback
 
 import (
 	"os"
-	"path"
 	"slices"
 	"strconv"
 	"testing"
 	"time"
 
-	"vermilion/internal/base/fsys"
 	"vermilion/test/oracle"
 	"vermilion/test/world"
 	"vermilion/test/world/replicated"
@@ -18,6 +16,9 @@ func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
 // margin is enough for a replica to reconnect, and for the servers to act on a timeout.
 const margin = 1500 * time.Millisecond
+
+// recordDelay is enough for a master to record a new replica.
+const recordDelay = 300 * time.Millisecond
 
 // rareSaves is persistence that leaves it to each test when an RDB file is written. It has no journal, so that a kill
 // loses writes, as a power failure would.
@@ -86,12 +87,6 @@ func wantInfo(t *testing.T, n server, field, want string) {
 func imitateSentinel(t *testing.T, n *world.Node) {
 	t.Helper()
 	n.Client().Must(t, "SUBSCRIBE", "__sentinel__:hello")
-}
-
-// readIfExists returns the contents of a file, or "" if it cannot be read.
-func readIfExists(n *world.Node, name string) string {
-	data, _ := fsys.ReadFile(n.Disk(), path.Join(world.Dir, name))
-	return string(data)
 }
 
 func remove(n *world.Node, patterns ...string) {

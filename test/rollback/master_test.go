@@ -13,22 +13,13 @@ import (
 )
 
 // crash kills a master whose RDB file has the key "old", while its replica also has the key "new".
-func crash(t *testing.T, w *world.World, master *world.Node) {
+func crash(t *testing.T, master *world.Node) {
 	t.Helper()
 	write(t, master, "old", 1)
 	oracle.Want(t, master, "OK", "SAVE")
 	write(t, master, "new", 1)
-	awaitRecord(w, master)
+	time.Sleep(recordDelay)
 	master.Kill()
-}
-
-// oneReplica is in the crash record of a master that has a replica.
-const oneReplica = `"Replicas":1`
-
-func awaitRecord(w *world.World, master *world.Node) {
-	w.Await("the master records its replica", func() bool {
-		return strings.Contains(readIfExists(master, "dump.rdb.replicas"), oneReplica)
-	})
 }
 
 func TestYieldingEnds(t *testing.T) {
@@ -39,7 +30,7 @@ func TestYieldingEnds(t *testing.T) {
 				set := start(t, w, 1)
 				master, replica := set.Servers[0], set.Servers[1]
 				imitateSentinel(t, replica)
-				crash(t, w, master)
+				crash(t, master)
 				master.Start()
 				oracle.WantError(t, master, "MASTERDOWN", "SET", "k", "v") // it may arrive before the replica calls
 				oracle.WantError(t, master, "MASTERDOWN", "GET", "old")
@@ -59,7 +50,7 @@ func TestServiceResumesWithoutFailover(t *testing.T) {
 		set := start(t, w, 1)
 		master, replica := set.Servers[0], set.Servers[1]
 		imitateSentinel(t, replica)
-		crash(t, w, master)
+		crash(t, master)
 		master.Start()
 		started := time.Now()
 		time.Sleep(replication.PingRefusalTime - time.Millisecond)
@@ -82,7 +73,7 @@ func TestStrictMasterWaitsForItsReplica(t *testing.T) {
 	play(t, func(t *testing.T, w *world.World) {
 		set := start(t, w, 1, "repl-rollback-protection strict")
 		master, replica := set.Servers[0], set.Servers[1]
-		crash(t, w, master)
+		crash(t, master)
 		replica.Stop()
 		remove(master, "dump.rdb*")
 		for range 2 { // the second start finds the files of the first
@@ -107,7 +98,7 @@ func TestNoWaitAfterShutdown(t *testing.T) {
 	play(t, func(t *testing.T, w *world.World) {
 		set := start(t, w, 1, "repl-rollback-protection strict")
 		master := set.Servers[0]
-		awaitRecord(w, master)
+		time.Sleep(recordDelay)
 		set.Servers[1].Kill()
 		master.Stop()
 		master.Start()
@@ -121,7 +112,7 @@ func TestLateReplicaIsRolledBack(t *testing.T) {
 		set := start(t, w, 1)
 		master, replica := set.Servers[0], set.Servers[1]
 		set.StartSentinels(3)
-		crash(t, w, master)
+		crash(t, master)
 		replica.Stop()
 		master.Start()
 		write(t, master, "order", 0)
@@ -152,7 +143,7 @@ func TestMasterYieldsOnlyToASuccessor(t *testing.T) {
 			play(t, func(t *testing.T, w *world.World) {
 				set := start(t, w, 1)
 				prepare(t, set)
-				crash(t, w, set.Servers[0])
+				crash(t, set.Servers[0])
 				set.Servers[0].Start()
 				oracle.Want(t, set.Servers[0], "OK", "SET", "k", "v")
 			})
@@ -234,7 +225,7 @@ func TestCrashLoopStillYields(t *testing.T) {
 		master := set.Servers[0]
 		imitateSentinel(t, set.Servers[1])
 		oracle.Want(t, master, "OK", "SET", "expiring", "value", "PX", "1000")
-		crash(t, w, master)
+		crash(t, master)
 		for range 3 {
 			master.Start()
 			oracle.WantError(t, master, "MASTERDOWN", "SET", "k", "v")
@@ -247,7 +238,7 @@ func TestRedisBehavior(t *testing.T) {
 	play(t, func(t *testing.T, w *world.World) {
 		set := start(t, w, 1)
 		imitateSentinel(t, set.Servers[1])
-		crash(t, w, set.Servers[0])
+		crash(t, set.Servers[0])
 		oracle.Want(t, set.Servers[1], "OK", "CONFIG", "SET", "repl-rollback-protection", "no")
 		wantInfo(t, set.Servers[1], "repl_rollback_state", "off") // Sentinel relies on it
 		startWith(set.Servers[0], "--repl-rollback-protection", "no")
@@ -285,7 +276,7 @@ func TestMasterDoesNotYieldToAnIncompleteReplica(t *testing.T) {
 				c.Must(t, "CONFIG", "SET", "maxmemory", "0")
 				master.Must("SAVE")
 				replicate("new")
-				awaitRecord(w, master)
+				time.Sleep(recordDelay)
 				master.Kill()
 				master.Start()
 				oracle.Want(t, master, "1", "EXISTS", "hash")
@@ -299,14 +290,15 @@ func TestMasterDoesNotYieldToAnIncompleteReplica(t *testing.T) {
 func TestRecordOfReplicasSurvivesDiskErrors(t *testing.T) {
 	play(t, func(t *testing.T, w *world.World) {
 		master := startServer(w, "master")
-		const record = "dump.rdb.replicas"
+		const record = "dump.rdb.state"
 		check(t, master.Disk().Mkdir(path.Join(world.Dir, record), 0o700)) // makes writes fail
 		replica := startServer(w, "replica", replicated.ReplicaOf(master))
 		imitateSentinel(t, replica)
 		write(t, master, "k", 1)
 		time.Sleep(2 * time.Second) // for the cron to try
 		master.Remove(record)
-		crash(t, w, master)
+		time.Sleep(time.Second) // for the next attempt
+		crash(t, master)
 		master.Start()
 		oracle.WantError(t, master, "MASTERDOWN", "SET", "k", "v")
 	})
@@ -319,7 +311,7 @@ func TestNoFailoverBackToEmptyMaster(t *testing.T) {
 		master, replica := set.Servers[0], set.Servers[1]
 		set.StartSentinels(3)
 		sentinel := set.Sentinels[0]
-		crash(t, w, master)
+		crash(t, master)
 		remove(master, "dump.rdb*")
 		master.Start()
 		w.Await("the replica takes over", func() bool { return set.MasterOf(sentinel) == replica })
@@ -337,7 +329,7 @@ func TestReaderCannotMakeMasterYield(t *testing.T) {
 	play(t, func(t *testing.T, w *world.World) {
 		set := start(t, w, 1)
 		master, replica := set.Servers[0], set.Servers[1]
-		crash(t, w, master)
+		crash(t, master)
 		id := replica.Info("master_replid")
 		replica.Kill()
 		master.Start()

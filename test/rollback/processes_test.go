@@ -46,7 +46,7 @@ func crashProcess(t *testing.T, master *deploytest.Node) {
 	write(t, master, "old", 1)
 	oracle.Want(t, master, "OK", "SAVE")
 	write(t, master, "new", 1)
-	awaitFile(t, master, "dump.rdb.replicas", oneReplica)
+	awaitFile(t, master, "dump.rdb.state", master.Info("master_replid")) // it is recorded with the replicas
 	master.Kill(t)
 }
 

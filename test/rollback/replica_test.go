@@ -71,8 +71,8 @@ func TestCopyIsNotReplacedByOneThatLacksItsWrites(t *testing.T) {
 			set.AwaitMaster()
 		}
 		files := wantCopies(t, replica, 2)
-		oracle.Want(t, openCopy(w, replica, files[0]), "1", "EXISTS", "last")
-		oracle.Want(t, openCopy(w, replica, files[1]), "1", "EXISTS", "first")
+		oracle.Want(t, openCopy(w, replica, files[0]), "1", "EXISTS", "first")
+		oracle.Want(t, openCopy(w, replica, files[1]), "1", "EXISTS", "last")
 	})
 }
 
@@ -183,7 +183,7 @@ func TestPlannedFailover(t *testing.T) {
 		old, successor := set.Servers[0], set.Servers[1]
 		write(t, old, "k", 1)
 		write(t, old, "deleted", 1)
-		awaitRecord(w, old)
+		time.Sleep(recordDelay)
 		oracle.Want(t, successor, "OK", "REPLICAOF", "NO", "ONE")
 		oracle.Want(t, old, "1", "PEXPIREAT", "deleted", "1")
 		oracle.Want(t, old, "OK", strings.Fields(replicated.ReplicaOf(successor))...)

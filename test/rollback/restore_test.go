@@ -105,10 +105,10 @@ func TestRestoreOfWholeDirectory(t *testing.T) {
 				set := deployments["sentinel"](t, w, "appendonly yes")
 				master := set.Servers[0]
 				write(t, master, hashTag, 1)
-				backup := backUp(master, "dump.rdb.replicas")
+				backup := backUp(master, "dump.rdb.state")
 				deleteByMistake(master)
 				stop(master)
-				master.Remove("dump.rdb.replicas")
+				master.Remove("dump.rdb.state")
 				restore(master, backup)
 				master.Start()
 				wantRestored(t, set)

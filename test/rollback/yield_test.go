@@ -22,14 +22,12 @@ import (
 const lastKey = hashTag + "last"
 
 // loseWrite kills the first server when its file lacks lastKey, which the given number of replicas have.
-func loseWrite(t *testing.T, w *world.World, set *replicated.Set, replicas int) (master *world.Node) {
+func loseWrite(t *testing.T, set *replicated.Set, replicas int) (master *world.Node) {
 	t.Helper()
 	master = set.Servers[0]
 	master.Want("OK", "SAVE")
 	write(t, master, lastKey, replicas)
-	w.Await("the master records its replicas", func() bool {
-		return strings.Contains(readIfExists(master, "dump.rdb.replicas"), fmt.Sprint(`"Replicas":`, len(set.Servers)-1))
-	})
+	time.Sleep(recordDelay)
 	master.Kill()
 	return master
 }
@@ -37,7 +35,7 @@ func loseWrite(t *testing.T, w *world.World, set *replicated.Set, replicas int) 
 // makeYield restarts the first server without lastKey, and returns it once it yields.
 func makeYield(t *testing.T, w *world.World, set *replicated.Set) (master *world.Node) {
 	t.Helper()
-	master = loseWrite(t, w, set, len(set.Servers)-1)
+	master = loseWrite(t, set, len(set.Servers)-1)
 	master.Start()
 	awaitYielding(w, master)
 	return master
@@ -101,7 +99,7 @@ func TestYieldToBestReplica(t *testing.T) {
 					master, lagging := set.Servers[0], set.Servers[3-best]
 					write(t, master, hashTag+"first", 2)
 					w.Block(master, lagging)
-					loseWrite(t, w, set, 1)
+					loseWrite(t, set, 1)
 					w.Reset(master, lagging)
 					w.Heal()
 					master.Start()
@@ -201,7 +199,7 @@ func TestYieldWithoutSuccessorUnderSentinel(t *testing.T) {
 func TestYieldWithHangingReplica(t *testing.T) {
 	play(t, func(t *testing.T, w *world.World) {
 		set := startMonitored(t, w, 2, downAfter(3*time.Minute))
-		master := loseWrite(t, w, set, 2)
+		master := loseWrite(t, set, 2)
 		set.Servers[2].Pause()
 		master.Start()
 		awaitYielding(w, master)
@@ -230,7 +228,7 @@ func awaitSelection(t *testing.T, set *replicated.Set) (leader, selected *world.
 func TestNoPromotionAfterMasterResumes(t *testing.T) {
 	play(t, func(t *testing.T, w *world.World) {
 		set := startMonitored(t, w, 1)
-		master := loseWrite(t, w, set, 1)
+		master := loseWrite(t, set, 1)
 		master.Start()
 		leader, selected := awaitSelection(t, set)
 		w.Block(leader, selected)

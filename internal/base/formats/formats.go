@@ -49,7 +49,7 @@ var (
 	//	2*  Only the directives. The other file is not needed, and is left alone.
 	Sentinel = Format{"sentinel.conf", 2}
 
-	// CrashRecord is the file dump.rdb.replicas. Its number is the member Version.
+	// CrashRecord is the file dump.rdb.replicas, which is only read. Its number is the member Version.
 	//
 	//	1*  A line with the replication ID and the number of replicas.
 	//	2*  JSON, which also names the data files, and records a shutdown.
@@ -64,7 +64,8 @@ var (
 	//
 	//	1   The RDB file, the AOF, their order, and the start of the journal.
 	//	2   The journal's own base.
-	State = Format{"state", 2}
+	//	3   The replicas, the shutdown and preload-file, which had files of their own. Foreign RDB files.
+	State = Format{"state", 3}
 
 	// Segments is the contents of a search index in an RDB file, which package segment describes. Its number starts
 	// their signature, and must also be raised if a document would get other terms or positions. Segments of any other

@@ -9,6 +9,7 @@ import (
 	"runtime"
 	"sync/atomic"
 	"syscall"
+	"time"
 )
 
 // FS is a file system. Its methods are safe for concurrent use. Names are operating system paths.
@@ -44,9 +45,15 @@ type FS interface {
 	// Available returns the bytes that this process can still write to the file system of dir. known is false if the
 	// system does not tell.
 	Available(dir string) (bytes int64, known bool)
-	// BirthTime returns the Unix time in nanoseconds at which a file was created, or 0 if the system does not tell.
-	// Unlike the modification time, no program can give it to a copy.
-	BirthTime(name string) int64
+	// Times returns the times of a file that Stat does not.
+	Times(name string) Times
+}
+
+// Times are Unix times in nanoseconds, or 0 where the system does not tell.
+type Times struct {
+	Born     int64 // when the file was created; no program can give this time to a copy
+	Accessed int64
+	Changed  int64 // when it was last written, renamed or given other attributes; no program can set this time
 }
 
 // File is an open file. It is not safe for concurrent use, except that Sync may run concurrently with any method but
@@ -57,14 +64,16 @@ type File interface {
 	io.Writer
 	io.Seeker
 	io.Closer
-	// Sync makes the file's contents, size, permissions and owner durable, but not necessarily its timestamps.
+	// Sync makes the file's contents, size, permissions and owner durable, but of its times only one that was set.
 	Sync() error
 	// Truncate changes the file's size, but not the file offset.
 	Truncate(size int64) error
 	Stat() (fs.FileInfo, error)
 	Chmod(mode fs.FileMode) error
 	Chown(uid, gid int) error
+	SetModTime(t time.Time) error
 	// Lock takes an advisory lock on the file or directory until it is closed. It returns ErrLocked instead of waiting.
+	// On NFS, other machines see only the lock of a regular file that is open for writing.
 	Lock() error
 }
 
@@ -76,7 +85,7 @@ type system struct{}
 // file wraps os.File to use fdatasync where it is available.
 type file struct {
 	*os.File
-	needsFullSync atomic.Bool // the permissions or the owner have been set, which fdatasync does not cover
+	needsFullSync atomic.Bool // an attribute has been set, which fdatasync does not cover
 }
 
 func (f *file) Sync() error {
@@ -94,6 +103,11 @@ func (f *file) Chmod(mode fs.FileMode) error {
 func (f *file) Chown(uid, gid int) error {
 	f.needsFullSync.Store(true)
 	return f.File.Chown(uid, gid)
+}
+
+func (f *file) SetModTime(t time.Time) error {
+	f.needsFullSync.Store(true)
+	return os.Chtimes(f.Name(), time.Time{}, t)
 }
 
 func (f *file) Lock() error { return Lock(f.File) }

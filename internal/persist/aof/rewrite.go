@@ -153,6 +153,7 @@ func (s *Set) Enable(opt LogOptions) (*Log, *Rewrite, error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	_ = file.Lock() // tells a server that starts that the file is in use
 	s.dirUnsynced = true
 	s.Logf(logfile.Notice, "Creating AOF incr file %s on background rewrite", name)
 	l := newLog(s, opt, file)
@@ -223,7 +224,6 @@ func (r *Rewrite) Abort() {
 	name := tempIncrName(s.FileName)
 	s.Logf(logfile.Notice, "Removing the temp incr aof file %s in the background", name)
 	_ = s.FS.Remove(s.path(name))
-	s.unstage()
 }
 
 // syncNames ensures that the renames of an initial rewrite are durable. If they are not, neither is any data that has
@@ -267,7 +267,6 @@ func (s *Set) ReplaceBase(tempName string, isRDB bool) error {
 	}
 	if err != nil {
 		_ = s.FS.Remove(s.parentPath(tempName))
-		s.unstage()
 		return err
 	}
 	s.RemoveHistory()
@@ -314,5 +313,5 @@ func (s *Set) replaceBase(tempName string, isRDB bool, r *Rewrite) (seq int64, e
 		}
 		return 0, err
 	}
-	return seq, s.commitStaged()
+	return seq, nil
 }

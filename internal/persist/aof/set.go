@@ -6,7 +6,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync/atomic"
 
@@ -39,10 +38,9 @@ type Set struct {
 	// manifestErr is set if the directory could not be synced after the manifest was replaced. Another sync would prove
 	// nothing, so the manifest has to be replaced again.
 	manifestErr error
-	// preserveAs is set by Stage while a new AOF is written to a staging directory. It is the name under which the
-	// existing AOF will be kept once the new one replaces it.
-	preserveAs string
-	backup     bool // the files are read-only; see OpenBackup
+	// keep is set by Supersede until the files of the former AOF have been kept.
+	keep   func() error
+	backup bool // the files are read-only; see OpenBackup
 
 	keepHistory atomic.Bool
 }
@@ -142,16 +140,6 @@ func (s *Set) RecordEnd(offset int64) {
 func (s *Set) Exists() bool {
 	m := s.Manifest()
 	return len(m.files()) != 0 || s.needsUpgrade()
-}
-
-// HasOrphans reports whether there are AOF files but no manifest, for example because the manifest was lost or not
-// copied. Such files are not loaded, and a new AOF would overwrite them.
-func (s *Set) HasOrphans() bool {
-	if m := s.Manifest(); !m.empty() {
-		return false
-	}
-	entries, _ := s.FS.ReadDir(s.dir()) // usually the directory does not exist
-	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasPrefix(e.Name(), s.FileName+".") })
 }
 
 // Paths returns the paths of all files needed for loading: the base file, the incr files and the manifest, in that
@@ -272,7 +260,11 @@ func (s *Set) manifestPath() string { return s.DirName + "/" + manifestName(s.Fi
 // is not an error, but sets manifestErr. The caller must hold mu.
 func (s *Set) replaceManifest(m Manifest) error {
 	temp := tempManifestName(s.FileName)
-	if err := s.writeTempManifest(temp, m); err != nil {
+	err := s.writeTempManifest(temp, m)
+	if err == nil {
+		err = s.keepSuperseded()
+	}
+	if err != nil {
 		_ = s.FS.Remove(s.path(temp))
 		return err
 	}
@@ -316,7 +308,7 @@ func (s *Set) writeTempManifest(temp string, m Manifest) error {
 func (s *Set) RemoveHistory() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.keepHistory.Load() || len(s.manifest.History) == 0 {
+	if s.keepHistory.Load() || s.keep != nil || len(s.manifest.History) == 0 {
 		return
 	}
 	// The current manifest must be durable first. Otherwise a crash could restore a manifest that needs these files.

@@ -1,17 +1,35 @@
-// Package datadir records which data files a server has left in its directory, so that the next start can tell which of
-// them to load. The files themselves cannot tell: a backup that an operator wants back looks just like a file that has
-// fallen behind.
+// Package datadir owns a server's data files: it decides which of them a start loads, and keeps those that must not be
+// overwritten. The files themselves cannot tell: a backup that an operator wants back looks just like a file that has
+// fallen behind. So the server records what it has left.
 //
-// The record is the file dump.rdb.state. It describes the RDB file and the append-only file (AOF), says which of them
-// is later, and names the part of the journal that continues the RDB file or the journal's own snapshot. It exists only
-// while there is a journal, or an AOF that the server has loaded or written. The server keeps it locked, so that
-// another one with the same dir and dbfilename leaves the journal alone.
+//	record (record.go) ──┐
+//	listing (listing.go) ┼──> decide (plan.go) ──> Plan: what to load, what to keep, and the kind of start
+//	Settings ────────────┘
 //
-// The record is written before each change of the files that it would misjudge, and is removed if it cannot be written.
-// Without it, the server loads what Redis would.
+// decide is a pure function. A [Dir] reads its input, carries out the plan (start.go), and keeps the record true while
+// the server runs (dir.go). kept.go has the one way to keep a file. No other package judges a data file by its times.
+//
+// # The record
+//
+// The record is the file dump.rdb.state. It exists while there is a journal, an AOF or a replica, and in a Raft group.
+// Without it, the server loads what Redis would. These things hold:
+//
+//   - One server at a time holds its lock, and only that server changes the journal.
+//   - It is written before each change of the files that it would misjudge, and removed if it cannot be written.
+//   - It describes a foreign RDB file within a second after that has appeared beside a running AOF.
+//   - It is always written as a new file, and holds that file's times, so it knows whether it has been copied.
+//
+// # Limits
+//
+// A file that comes back with the same content, birth time and modification time counts as unchanged. That happens if
+// cp -p overwrites a file with its own copy, which leaves no other trace than chmod does.
+//
+// A copy of the record allows only the parts of the journal that it knows, because later ones may be left from the
+// server whose directory the copy has overwritten. It learns of a part a few milliseconds after that has begun. If the
+// server is killed just then and its files are copied, that part is kept instead of being replayed.
 //
 // # Format
 //
-// The file fits in one sector, so that it can be overwritten atomically. It holds the text "VERMILION-STATE\n", and
-// then the fields of a record as little-endian numbers. The first of them is the version of formats.State.
+// The file holds the text "VERMILION-STATE\n", and then the fields of a record as little-endian numbers. The first of
+// them is the version of formats.State. upgrade.go converts what earlier versions have left.
 package datadir

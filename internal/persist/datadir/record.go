@@ -1,28 +1,37 @@
 package datadir
 
 import (
+	"bytes"
 	"encoding/binary"
-	"hash/crc64"
-	"io"
-	"os"
+	"fmt"
 
-	"vermilion/internal/base/fsys"
+	"vermilion/internal/base/formats"
 	"vermilion/internal/persist/journal"
 )
 
 const signature = "VERMILION-STATE\n"
 
-// record is the content of the file.
+// record is the content of the file. The zero value is none. New fields go at the end.
 type record struct {
 	Version int64
 	// RDB is the RDB file. While a save replaces that, NextRDB is its successor.
 	RDB, NextRDB entry
 	AOF          aofFiles
-	// Born is the birth time of the record's own file. Only this tells a copy of the whole directory, in which all
-	// files are new, from the original.
-	Born int64
+	Born         int64 // the birth time of the record's own file
 	// Base describes the journal's own snapshot, if it has one. Its File is the RDB file that this supersedes.
 	Base entry
+
+	ModTime   int64  // of the record's own file
+	IsForeign bool   // the dataset may lack the data of the file in RDB
+	LastPart  int64  // the last part of the journal that has begun
+	Preload   uint64 // the checksum of the preload-file from which the AOF was created, or 0
+	Stopped   bool   // the server has been shut down, and its files hold what the operator wants
+
+	// The remaining fields are set by a master with replicas, which must tell a crash from a restore.
+	Replicas  int64    // the largest number that it had at once under ServedID
+	ServedID  [40]byte // its replication ID
+	SeenPart  int64    // a part of the journal that no crash can remove, or 0
+	SyncedAOF int64    // a size of the AOF that no crash can reduce
 }
 
 func (r *record) encode() []byte {
@@ -30,10 +39,25 @@ func (r *record) encode() []byte {
 	return content
 }
 
-// isEmpty reports whether the record says nothing about what to load.
+// decode returns the zero value for a file that is no record, such as the empty one that holds a new lock.
+func decode(content []byte) (r record, err error) {
+	fields, ok := bytes.CutPrefix(content, []byte(signature))
+	if !ok || len(fields) < 8 {
+		return r, nil
+	}
+	if err := formats.State.Check(fmt.Sprint(binary.LittleEndian.Uint64(fields))); err != nil {
+		return r, err
+	}
+	fields = append(fields, make([]byte, binary.Size(&r))...) // the fields of later versions are zero
+	_, err = binary.Decode(fields, binary.LittleEndian, &r)
+	return r, err
+}
+
+// isEmpty reports whether the record says nothing that a start needs.
 func (r *record) isEmpty() bool {
 	var none journal.Position
-	return r.AOF == aofFiles{} && r.RDB.Journal == none && r.NextRDB.Journal == none && r.Base.Journal == none
+	return r.AOF == aofFiles{} && r.Replicas == 0 &&
+		r.RDB.Journal == none && r.NextRDB.Journal == none && r.Base.Journal == none
 }
 
 // describe returns the entry for a new snapshot.
@@ -41,13 +65,20 @@ func (r *record) describe(file identity, s Snapshot) entry {
 	if r.AOF.Size == growing { // even if it has started after the snapshot
 		s.Order = AOFIsLater
 	}
+	r.LastPart = max(r.LastPart, s.Journal.Part)
 	return entry{file, s}
 }
+
+// setRDB describes the RDB file, which no snapshot of the journal supersedes.
+func (r *record) setRDB(e entry) { r.RDB, r.NextRDB, r.Base = e, e, entry{} }
 
 // setOrder sets the relation of all snapshots to the AOF.
 func (r *record) setOrder(order Order) {
 	r.RDB.Order, r.NextRDB.Order, r.Base.Order = order, order, order
 }
+
+// firstPart returns the part of the journal that continues the latest snapshot, or 0.
+func (r *record) firstPart() int64 { return max(r.NextRDB.Journal.Part, r.Base.Journal.Part) }
 
 type entry struct {
 	File identity
@@ -68,7 +99,7 @@ type Order int64
 
 // The orders.
 const (
-	Unordered Order = iota // each may have data that the other lacks
+	Unordered Order = iota // appendonly decides between them
 	SameData
 	RDBIsLater
 	AOFIsLater
@@ -76,61 +107,22 @@ const (
 
 // aofFiles identifies an AOF. The zero value is none, or one of another history.
 type aofFiles struct {
-	First identity // the base file
+	First identity // the base file, or the zero value while a rewrite replaces that
 	Size  int64    // of the other files, or growing
 }
 
+// growing is the size of an AOF that gets all writes.
 const growing = -1
 
 // identity identifies a file. The zero value is a missing one.
 type identity struct {
-	Size          int64
-	Sum           uint64 // of the first and the last bytes, where an RDB file has its time and its checksum
+	content
 	ModTime, Born int64
 }
 
-var crcTable = crc64.MakeTable(crc64.ECMA)
-
-// identify returns the identity of a file, or the zero value if it cannot be read. Loading it then reports the error.
-func identify(files fsys.FS, path string) identity {
-	f, err := files.OpenFile(path, os.O_RDONLY, 0)
-	if err != nil {
-		return identity{}
-	}
-	defer f.Close() //nolint:errcheck // the file is only read
-	info, err := f.Stat()
-	if err != nil {
-		return identity{}
-	}
-	n, sum := min(info.Size(), 4096), crc64.New(crcTable)
-	ends := io.MultiReader(io.NewSectionReader(f, 0, n), io.NewSectionReader(f, info.Size()-n, n))
-	if _, err := io.Copy(sum, ends); err != nil {
-		return identity{}
-	}
-	return identity{info.Size(), sum.Sum64(), info.ModTime().UnixNano(), files.BirthTime(path)}
+type content struct {
+	Size int64
+	Sum  uint64 // of the first and the last bytes, where an RDB file has its time and its checksum
 }
 
-// is reports whether a file is the recorded one. In the original directory, it must not be a copy either.
-func (i identity) is(recorded identity, isOriginal bool) bool {
-	// A power failure can take the modification time back, but only writing advances it.
-	isUntouched := i.Born == recorded.Born && i.ModTime <= recorded.ModTime
-	return i.Size == recorded.Size && i.Sum == recorded.Sum && (isUntouched || !isOriginal)
-}
-
-// identifyAOF returns the identity of the AOF with the given paths, which end with its manifest, and the last time at
-// which any of them was modified.
-func identifyAOF(files fsys.FS, paths []string) (aof aofFiles, modified int64) {
-	for i, path := range paths {
-		info, err := files.Stat(path)
-		if err != nil {
-			continue
-		}
-		modified = max(modified, info.ModTime().UnixNano())
-		if i == 0 {
-			aof.First = identify(files, path)
-		} else if i < len(paths)-1 {
-			aof.Size += info.Size()
-		}
-	}
-	return aof, modified
-}
+func (i identity) exists() bool { return i != identity{} }

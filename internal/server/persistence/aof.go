@@ -75,11 +75,6 @@ func (a *aofState) Initializing() bool {
 	return a.waitRewrite || (a.Rewriting != nil && a.Rewriting.initial) || (a.Log != nil && a.Log.SyncError() != nil)
 }
 
-// openSet opens the AOF file set in the configured directory.
-func (p *Persistence) openSet() (*aof.Set, error) {
-	return aof.OpenSet(p.aofLocation())
-}
-
 // aofLocation returns the configured directory and file names of the AOF.
 func (p *Persistence) aofLocation() aof.Options {
 	return aof.Options{
@@ -121,39 +116,18 @@ func (p *Persistence) Synced(offset int64) bool {
 }
 
 // startAOF opens the AOF for appending after the data has been loaded at startup. No command may be modifying data yet.
-// If the directory holds AOF files that were not loaded, the new AOF is created in a staging directory. Once it is
-// complete, it replaces the old files, which are preserved under another name.
-func (p *Persistence) startAOF(wasLoaded bool) error {
+func (p *Persistence) startAOF() error {
 	a := &p.AOF
 	w := p.Loaders[0]
-	if a.Set.HasOrphans() || (a.Set.Exists() && !wasLoaded) {
-		a.Set.Stage(p.preservedAOFName())
-	}
 	a.Set.KeepHistory(p.cfg.AofDisableAutoGc)
 	writeBase := func(f fsys.File) error { return p.writeBase(w, f) }
 	log, err := a.Set.Open(p.logOptions(), p.cfg.AofUseRdbPreamble, writeBase)
 	if err != nil {
 		return err
 	}
-	if err = p.recordOrigin(); err == nil {
-		err = a.Set.CommitStaged()
-	}
-	if err != nil {
-		_ = log.Close() // nothing has been logged yet, so the error does not matter
-		return err
-	}
 	p.attachLog(w, log)
 	w.Exclusively(p.clearPreloadFile)
 	return nil
-}
-
-// recordOrigin writes a marker next to the AOF. The marker names the backup (preload-file) that the AOF's data came
-// from; see openAtStart. recordOrigin does nothing if preload-file was not set.
-func (p *Persistence) recordOrigin() error {
-	if p.preloadFile == "" {
-		return nil
-	}
-	return p.AOF.Set.RecordOrigin(p.preloadFile)
 }
 
 // attachLog sends all subsequent writes to the given log.
@@ -402,6 +376,7 @@ func (p *Persistence) SetAppendOnly(on bool) error {
 	p.space.GateHolder().SplitUnit()
 	if !on {
 		p.stopAOF()
+		p.expectUnloggedWrite()
 		return nil
 	}
 	a.waitRewrite = true

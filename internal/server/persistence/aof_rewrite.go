@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"vermilion/internal/base/crash"
-	"vermilion/internal/base/logfile"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
@@ -96,29 +95,22 @@ func (p *Persistence) startRewrite(w *keyspace.Worker) (err error) {
 }
 
 // findSet opens the AOF file set at the currently configured location. It is called while writes are not being logged
-// to an AOF. It reports whether it found unowned files, which this server neither loaded nor wrote. Such files may hold
-// more data than the server does, so they are preserved under another name.
+// to an AOF. It reports whether any files there are unowned, because this server neither loaded nor wrote them. They
+// may hold more data than the server does, so they are kept.
 func (p *Persistence) findSet() (unowned bool, err error) {
 	a := &p.AOF
 	if !a.Owned || a.Set == nil || a.Set.Dir != p.cfg.Dir() {
 		a.Owned = false
-		if a.Set, err = p.openSet(); err != nil {
+		if a.Set, err = aof.OpenSet(p.aofLocation()); err != nil {
 			return false, err
 		}
 		a.Set.KeepHistory(p.cfg.AofDisableAutoGc)
 	}
-	unowned = !a.Owned && (a.Set.Exists() || a.Set.HasOrphans())
-	if unowned {
-		a.Set.Stage(p.preservedAOFName())
+	if unowned = !a.Owned; unowned {
+		p.configuredDir().SupersedeAOF(a.Set)
 	}
 	a.Owned = true
 	return unowned, nil
-}
-
-// preservedAOFName returns the name under which to preserve an AOF directory that was never loaded and is about to be
-// replaced.
-func (p *Persistence) preservedAOFName() string {
-	return p.preservedName(p.AOF.Set.Dir, p.cfg.Appenddirname)
 }
 
 // newBaseEncoder returns an encoder for an AOF base file in the format that aof-use-rdb-preamble selects. w must hold
@@ -147,12 +139,6 @@ func tempRewrite() string { return fmt.Sprintf("temp-rewriteaof-bg-%d.aof", os.G
 func (p *Persistence) runRewrite(r *rewrite, dir string) {
 	defer crash.Guard()
 	err := p.writeRewrite(r, dir)
-	if err == nil && r.initial {
-		if err := p.recordOrigin(); err != nil {
-			p.log.Warningf("Can't record that the append-only file was created from preload-file: %s",
-				logfile.Strerror(err))
-		}
-	}
 	p.EndSnapshot(r.BackgroundSave, func(*keyspace.Worker) { p.finishRewrite(r, err) })
 }
 
@@ -247,17 +233,19 @@ func (p *Persistence) commitRewrite(r *rewrite) error {
 	if r.record == nil {
 		return r.logRewrite.Commit(tempRewrite(), r.rdbPreamble)
 	}
-	if r.logRewrite == nil || r.initial {
-		p.reportRecordError(r.record.ForgetAOF())
-	}
+	wasInUse := r.logRewrite != nil && !r.initial
+	p.reportRecordError(r.record.PrepareRewrite(wasInUse))
 	var err error
 	order := datadir.Unordered
+	if r.initial {
+		order = datadir.AOFIsLater
+	}
 	if r.logRewrite == nil {
 		err = p.AOF.Set.ReplaceBase(tempRewrite(), r.rdbPreamble)
 	} else {
-		err, order = r.logRewrite.Commit(tempRewrite(), r.rdbPreamble), p.orderOfNewAOF()
+		err = r.logRewrite.Commit(tempRewrite(), r.rdbPreamble)
 	}
-	if err == nil {
+	if err == nil || wasInUse {
 		p.recordAOF(r.record, p.AOF.Set, r.logRewrite != nil, order)
 	}
 	return err

@@ -89,7 +89,7 @@ func (p *Persistence) installUnlessCanceled(b *BackgroundSave, file *File, name 
 	if b.IsCanceled() {
 		return ErrCanceled
 	}
-	if b.forJournal && p.passedOver == "" { // a restart would not know that the RDB file has to be set aside
+	if b.isJournalBase {
 		return p.installBase(file, b.point)
 	}
 	return p.installRDB(file, name, b.point)

@@ -3,13 +3,14 @@ package persistence
 import (
 	"errors"
 	"path/filepath"
-	"slices"
 
+	"vermilion/internal/base/crash"
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/datadir"
 	"vermilion/internal/persist/journal"
+	"vermilion/internal/server/engine"
 )
 
 // This file keeps the record of package datadir true while the server writes its files. startup.go reads it.
@@ -17,47 +18,31 @@ import (
 // rdbPath returns the configured path of the RDB file. The caller must hold the gate.
 func (p *Persistence) rdbPath() string { return filepath.Join(p.cfg.Dir(), p.cfg.Dbfilename) }
 
-// claim makes this server the one that keeps the record of dir. Any goroutine may call it.
-func (p *Persistence) claim(dir *datadir.Dir) error {
-	isNew, err := dir.Claim()
-	if isNew {
-		err = p.preserveParts(dir, 0, lastPart, "")
+// fileSize returns the size of a file, or 0 if there is none.
+func (p *Persistence) fileSize(path string) int64 {
+	info, err := p.engine.FS.Stat(path)
+	if err != nil {
+		return 0
 	}
-	return err
+	return info.Size()
 }
 
-// preserveParts renames the files of a journal that is not replayed, from the number from up to before to. It skips the
-// path except.
-func (p *Persistence) preserveParts(dir *datadir.Dir, from, to int64, except string) error {
-	paths, err := dir.List(from, to)
-	for _, path := range paths {
-		if path == except {
-			continue
-		}
-		folder, name := filepath.Split(path)
-		newName := p.preservedName(folder, name)
-		if err := p.engine.FS.Rename(path, filepath.Join(folder, newName)); err != nil {
-			return err
-		}
-		p.log.Warningf("The journal %s does not continue the data of this server. It is kept as %s", name, newName)
+// configuredDir returns the Dir of the configured RDB file. The gate must be held exclusively.
+func (p *Persistence) configuredDir() *datadir.Dir {
+	path := p.rdbPath()
+	if p.dirs[path] == nil {
+		p.dirs[path] = datadir.At(p.aofLocation(), p.cfg.Dbfilename)
 	}
-	return err
+	return p.dirs[path]
 }
 
 // followRDBPath makes p.dir that of the configured RDB file. The journal in the former place stops, and stays until a
 // snapshot has succeeded in the new one. The gate must be held exclusively.
 func (p *Persistence) followRDBPath() {
-	path := p.rdbPath()
 	p.journal.hasMoved = false
-	if path == p.dir.RDB {
-		return
-	}
-	p.stopJournal(lastPart)
-	p.formerDirs = append(p.formerDirs, p.dir)
-	p.dir = datadir.New(p.engine.FS, path)
-	if i := slices.IndexFunc(p.formerDirs, func(d *datadir.Dir) bool { return d.RDB == path }); i >= 0 {
-		p.dir = p.formerDirs[i]
-		p.formerDirs = slices.Delete(p.formerDirs, i, i+1)
+	if dir := p.configuredDir(); dir != p.dir {
+		p.stopJournal(lastPart)
+		p.dir = dir
 	}
 }
 
@@ -89,7 +74,12 @@ func (p *Persistence) markSave(w *keyspace.Worker) *savePoint {
 }
 
 func (p *Persistence) pointWithoutJournal() *savePoint {
-	point := &savePoint{dir: p.dir, formerDirs: slices.Clone(p.formerDirs), firstPart: p.journal.nextPart}
+	point := &savePoint{dir: p.dir, firstPart: p.journal.nextPart}
+	for _, dir := range p.dirs {
+		if dir != p.dir && dir.IsClaimed() {
+			point.formerDirs = append(point.formerDirs, dir)
+		}
+	}
 	point.snapshot.Order = datadir.RDBIsLater
 	if p.AOF.Log != nil && !p.AOF.Initializing() {
 		point.snapshot.Order = datadir.AOFIsLater
@@ -97,24 +87,53 @@ func (p *Persistence) pointWithoutJournal() *savePoint {
 	return point
 }
 
-// renameRDB makes a complete file the RDB file, and removes the parts of the journal that it supersedes. The caller
+// installRDB makes a complete file the RDB file, and removes the parts of the journal that it supersedes. The caller
 // must hold renameMu.
-func (p *Persistence) renameRDB(file *File, name string, point *savePoint) (err error) {
+func (p *Persistence) installRDB(file *File, name string, point *savePoint) (err error) {
 	temp, dir := filepath.Join(file.dir, file.tempName), point.dir
-	size := p.identify(temp).Size
+	size := p.fileSize(temp)
 	if point.recordErr, err = dir.Install(temp, point.snapshot, func() error { return file.Rename(name) }); err != nil {
 		return err
 	}
-	point.size = size
+	point.size, p.hasReceivedRDB = size, false
 	p.removeSuperseded(point)
 	return nil
 }
 
+// InstallReceivedRDB makes the snapshot of a master the RDB file. It must be called by the Fill of a Replacement.
+func (p *Persistence) InstallReceivedRDB(file *File, name string) error {
+	p.renameMu.Lock()
+	defer p.renameMu.Unlock()
+	point := p.received
+	if filepath.Join(file.dir, name) != point.dir.RDB {
+		return errors.New("dir or dbfilename has changed meanwhile")
+	}
+	err := p.installRDB(file, name, point)
+	p.hasReceivedRDB = err == nil
+	return err
+}
+
+// RemoveReceivedRDB removes the RDB file in the background if it is still the one of InstallReceivedRDB. The caller
+// must hold the gate.
+func (p *Persistence) RemoveReceivedRDB() {
+	dir := p.dir
+	go func() {
+		defer crash.Guard()
+		p.renameMu.Lock()
+		defer p.renameMu.Unlock()
+		if !p.hasReceivedRDB {
+			return
+		}
+		if isRemoved, err := dir.RemoveRDB(); err != nil {
+			p.log.Warningf("Can't remove the outdated RDB file obtained from the former master: %v", err)
+		} else if isRemoved {
+			p.log.Noticef("Removed the outdated RDB file obtained from the former master. Persistence is disabled")
+		}
+	}()
+}
+
 // installBase makes a complete file the journal's own base. The caller must hold renameMu.
 func (p *Persistence) installBase(file *File, point *savePoint) error {
-	if err := p.preserveDisownedJournal(file, point); err != nil {
-		return err
-	}
 	path := point.dir.BasePath(point.firstPart)
 	if err := file.Rename(filepath.Base(path)); err != nil {
 		return err
@@ -122,7 +141,7 @@ func (p *Persistence) installBase(file *File, point *savePoint) error {
 	if err := point.dir.RecordBase(point.snapshot); err != nil {
 		return err
 	}
-	point.size, p.disowned = p.identify(path).Size, false
+	point.size = p.fileSize(path)
 	p.removeSuperseded(point)
 	return nil
 }
@@ -130,13 +149,12 @@ func (p *Persistence) installBase(file *File, point *savePoint) error {
 func (p *Persistence) removeSuperseded(point *savePoint) {
 	p.removeParts(point.dir, 0, point.firstPart)
 	for _, former := range point.formerDirs {
-		p.closeDir(former, true)
+		p.closeDir(former, datadir.End{DiscardsJournal: true, HasMoved: true})
 	}
 }
 
 // finishPoint is called after a snapshot has been installed. The gate must be held exclusively.
 func (p *Persistence) finishPoint(point *savePoint) {
-	p.formerDirs = slices.DeleteFunc(p.formerDirs, func(d *datadir.Dir) bool { return !d.IsClaimed() })
 	switch {
 	case point.writer == nil || point.writer != p.journal.writer.Load():
 	case point.recordErr != nil:
@@ -146,19 +164,17 @@ func (p *Persistence) finishPoint(point *savePoint) {
 	}
 }
 
-func (p *Persistence) closeDir(dir *datadir.Dir, discardsJournal bool) {
-	if err := dir.Close(discardsJournal); err != nil {
-		p.log.Warningf("Can't remove the journal of %s: %v", dir.RDB, err)
+func (p *Persistence) closeDir(dir *datadir.Dir, end datadir.End) {
+	if err := dir.Close(end); err != nil {
+		p.log.Warningf("Can't remove the journal of %s, or update its record: %v", dir.RDB, err)
 	}
 }
 
 // recordAOF describes the files of set in the record of dir; see datadir.Dir.RecordAOF. Any goroutine may call it.
 func (p *Persistence) recordAOF(dir *datadir.Dir, set *aof.Set, inUse bool, order datadir.Order) {
-	err := p.claim(dir)
-	if err == nil && set.Dir == filepath.Dir(dir.RDB) {
-		err = dir.RecordAOF(set.Paths(), inUse, order)
+	if set.Dir == filepath.Dir(dir.RDB) {
+		p.reportRecordError(dir.RecordAOF(set.Paths(), inUse, order))
 	}
-	p.reportRecordError(err)
 }
 
 // recordEndOfAOF is called after the log of set has been closed, and any rewrite has been canceled. Any goroutine may
@@ -178,14 +194,28 @@ func (p *Persistence) reportRecordError(err error) {
 	}
 }
 
-// orderOfNewAOF returns how a new AOF relates to the RDB file. Any goroutine may call it.
-func (p *Persistence) orderOfNewAOF() datadir.Order {
-	p.renameMu.Lock()
-	defer p.renameMu.Unlock()
-	if p.passedOver != "" {
-		return datadir.Unordered
+// AcceptDiscardedData lets a replica that a failed load has emptied go on without its former data. The files still have
+// that, so they are kept when they are replaced. The gate must be held exclusively.
+func (p *Persistence) AcceptDiscardedData() {
+	if p.engine.Conditions.Any(engine.DataDiscarded) {
+		p.dir.Disown()
+		p.AOF.Owned = false
+		p.engine.Conditions.Set(engine.DataDiscarded, false)
 	}
-	return datadir.AOFIsLater
+}
+
+// RetireFiles sets aside the files from the time before this server joined a Raft group; see datadir.Dir.JoinGroup. w
+// must be outside the gate, and no save may be running.
+func (p *Persistence) RetireFiles(w *keyspace.Worker, withRDB bool) {
+	var dir *datadir.Dir
+	w.Exclusively(func() {
+		dir = p.dir
+		p.clearPreloadFile()
+	})
+	if err := dir.JoinGroup(withRDB); err != nil && !errors.Is(err, fsys.ErrLocked) {
+		p.log.Warningf("Can't set aside the files that the data of the Raft group supersedes: %v. Remove them before "+
+			"this server runs alone again.", err)
+	}
 }
 
 // An Exit says what a shutdown has done with the dataset.
@@ -199,9 +229,11 @@ const (
 	ExitSaved                // the RDB file has all writes
 )
 
-// CloseFiles closes the AOF and the journal at shutdown. The gate must be held exclusively.
-func (p *Persistence) CloseFiles(how Exit) {
-	if how != ExitAbruptly && !p.AOF.Enabled() && p.dirty() != p.savedDirty {
+// CloseFiles closes the AOF and the journal at shutdown. isClean is true if the files hold what the operator wants to
+// keep, so that the next start is not taken for one after a crash. The gate must be held exclusively.
+func (p *Persistence) CloseFiles(how Exit, isClean bool) {
+	p.StopWatching()
+	if how == ExitNosave && !p.AOF.Enabled() {
 		p.reportRecordError(p.dir.OutdateAOF())
 	}
 	p.closeAOF(how == ExitSaved)
@@ -209,7 +241,7 @@ func (p *Persistence) CloseFiles(how Exit) {
 	p.awaitJournalClosed()
 	// A server without save rules may have been started only to look at the files of a crashed one.
 	discards := how != ExitAbruptly && (p.journal.written || how != ExitUnsaved)
-	for _, dir := range append(p.formerDirs, p.dir) {
-		p.closeDir(dir, discards)
+	for _, dir := range p.dirs {
+		p.closeDir(dir, datadir.End{DiscardsJournal: discards, IsShutdown: isClean})
 	}
 }

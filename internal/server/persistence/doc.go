@@ -13,16 +13,15 @@
 // to end; see cancel.go. If the snapshot is already renaming its file when it is canceled, the rename completes, and
 // that file is the RDB file until the next save replaces it.
 //
-// Unless a command asks for it, the server never overwrites a file with a much smaller one. Instead, it first preserves
-// the old file under another name; see preserve.go. A master with replicas records which files it has left, so that it
-// can tell a crash from a restore; see crash_record.go.
+// Package datadir decides which files a start loads, and keeps those that must not be overwritten. startup.go carries
+// out its plan, and directory.go and watch.go tell it what the server does.
 //
 // # Journal
 //
 // A server with save rules and without an AOF passes its writes to a journal.Writer, and waits for it before replies
 // are sent. Each snapshot for the RDB file takes a savePoint, at which the journal begins a new part; see directory.go.
 // Whatever changes the dataset without being logged stops the journal, which then starts again with a file that has
-// been loaded, or with a snapshot; see journal.go. startup.go decides what to load.
+// been loaded, or with a snapshot; see journal.go.
 //
 // # Append-only file
 //

@@ -59,6 +59,9 @@ func (p *Persistence) createRDB(dir, tempName string, incrementalSync bool) (*Fi
 // create opens the file under its temporary name.
 func (r *File) create() (err error) {
 	r.f, err = r.fs.OpenFile(filepath.Join(r.dir, r.tempName), os.O_RDWR|os.O_CREATE|os.O_TRUNC, fsys.DataFileMode)
+	if err == nil {
+		_ = r.f.Lock() // tells a server that starts that the file is in use
+	}
 	r.syncing = fsys.NewSyncingWriter(r.f)
 	return err
 }

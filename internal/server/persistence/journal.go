@@ -41,11 +41,10 @@ type journalState struct {
 	// yields is set after the journal has given its space to a snapshot, which must not start it again.
 	yields bool
 	// isOrphan is set while another program has removed or replaced a file that the journal needs; see checkJournal.
-	isOrphan atomic.Bool
-	checking atomic.Bool
-	// Used only by the cron.
-	checkedAt  int64 // Unix time in seconds
-	checkedEnd int64 // the value of changelog.Log.Journal.End then
+	isOrphan  atomic.Bool
+	orphanEnd atomic.Int64 // the value of changelog.Log.Journal.End when that was noticed
+	checking  atomic.Bool
+	checkedAt int64 // Unix time in seconds; used only by the cron
 
 	// mustFree is set, by any goroutine, if another file has found the disk full.
 	mustFree atomic.Bool
@@ -77,7 +76,7 @@ func (p *Persistence) newJournal() (at journal.Position, ok bool) {
 	if !p.wantsJournal() {
 		return at, false
 	}
-	if err := p.claim(p.dir); err != nil {
+	if err := p.dir.Claim(); err != nil {
 		p.failJournal(err)
 		return at, false
 	}
@@ -128,21 +127,22 @@ func (p *Persistence) setJournalBase(start, size int64) {
 	j.isOrphan.Store(false)
 }
 
-// rebaseJournal starts a new journal after the dataset has been loaded from the RDB file. The gate must be held
-// exclusively.
+// rebaseJournal records that the dataset has been loaded from the RDB file, and starts a new journal. The gate must be
+// held exclusively.
 func (p *Persistence) rebaseJournal(order datadir.Order) {
 	at, ok := p.newJournal()
+	err := p.dir.Adopt(datadir.Snapshot{Journal: at, LoadedAt: p.loadedAt, Order: order})
 	if !ok {
+		p.reportRecordError(err)
 		return
 	}
-	base := datadir.Snapshot{Journal: at, LoadedAt: p.loadedAt, Order: order}
-	if err := p.dir.Adopt(datadir.Choice{Snapshot: base}); err != nil {
+	if err != nil {
 		p.failJournal(err)
 		return
 	}
 	p.removeParts(p.dir, 0, at.Part)
 	p.startJournal(at, 0)
-	p.setJournalBase(0, p.identify(p.dir.RDB).Size)
+	p.setJournalBase(0, p.fileSize(p.dir.RDB))
 }
 
 // stopJournal stops the journal, and closes its files in the background. It then removes the parts from the number
@@ -155,6 +155,7 @@ func (p *Persistence) stopJournal(removeFrom int64) {
 		return
 	}
 	p.changes.SetJournal(nil)
+	j.isOrphan.Store(false)
 	if writer != nil && !j.hasBase {
 		removeFrom = min(removeFrom, j.firstPart)
 	}
@@ -222,7 +223,7 @@ func (p *Persistence) failJournal(err error) {
 // journalBlocksSnapshot reports whether a snapshot is likely to fit on the disk without the journal. If not, Redis
 // could not save either, and removing the journal would only lose its writes. The caller must hold the gate.
 func (p *Persistence) journalBlocksSnapshot() bool {
-	need := float64(cmp.Or(p.journal.baseSize, p.identify(p.dir.RDB).Size))
+	need := float64(cmp.Or(p.journal.baseSize, p.fileSize(p.dir.RDB)))
 	if now, then := p.datasetBytes(), p.journal.baseBytes; now < then {
 		need *= float64(now) / float64(then)
 	}
@@ -308,8 +309,9 @@ func (p *Persistence) journalNeedsSnapshot(now time.Time) bool {
 	if !p.wantsJournal() || p.cfg.Appendonly || p.cfg.PreloadFile != "" || now.Before(p.journal.retryAt) {
 		return false
 	}
-	writer := p.journal.writer.Load()
-	return writer == nil || (!writer.Stalled() && (p.journal.hasMoved || p.journalIsOutgrown()))
+	j := &p.journal
+	writer, lacksBase := j.writer.Load(), j.isOrphan.Load() && j.orphanEnd.Load() != p.changes.Journal.End.Load()
+	return writer == nil || (!writer.Stalled() && (lacksBase || j.hasMoved || p.journalIsOutgrown()))
 }
 
 // saveForJournal starts a snapshot that no client or rule has asked for. It therefore leaves the RDB file alone,
@@ -317,10 +319,10 @@ func (p *Persistence) journalNeedsSnapshot(now time.Time) bool {
 // gate exclusively.
 func (p *Persistence) saveForJournal(w *keyspace.Worker) {
 	j := &p.journal
-	p.renameMu.Lock()
-	err := p.checkReplaceable(p.rdbPath())
-	p.renameMu.Unlock()
-	if err != nil {
+	if j.isOrphan.Load() {
+		p.dir.RenewJournal()
+	}
+	if err := p.configuredDir().CheckRDB(); err != nil {
 		j.hasMoved = false
 		if j.writer.Load() == nil || p.journalIsOutgrown() {
 			p.failJournal(err)
@@ -361,24 +363,27 @@ func (p *Persistence) tickJournal(w *keyspace.Worker, now time.Time) {
 	}
 }
 
-// checkJournal looks for the files of the journal in the background, once a second while there are writes. It only
-// reports their loss, because an operator who has removed them may not want a snapshot. The caller must hold the gate.
+// checkJournal looks for the files of the journal in the background, once a second. After their loss, only a write asks
+// for a new snapshot, because an operator may be about to restart the server from the new files. The caller must hold
+// the gate.
 func (p *Persistence) checkJournal(writer *journal.Writer, now time.Time) {
-	j, end := &p.journal, p.changes.Journal.End.Load()
-	if !j.hasBase || p.saving != nil || j.checkedAt == now.Unix() || j.checkedEnd == end || j.checking.Swap(true) {
+	j := &p.journal
+	if !j.hasBase || p.saving != nil || j.checkedAt == now.Unix() || j.checking.Swap(true) {
 		return
 	}
-	j.checkedAt, j.checkedEnd = now.Unix(), end
+	j.checkedAt = now.Unix()
 	dir := p.dir
 	go func() {
 		defer crash.Guard()
 		defer j.checking.Store(false)
 		writer.AwaitWritten() // which creates the part
 		isOrphan := !dir.HasJournal() && j.writer.Load() == writer && writer.Err() == nil && !writer.Stalled()
-		if !j.isOrphan.Swap(isOrphan) && isOrphan {
-			p.log.Warningf("Another program has removed or replaced %s or its journal. Until the next save, a "+
-				"crash loses writes.", dir.RDB)
+		if isOrphan && !j.isOrphan.Load() {
+			j.orphanEnd.Store(p.changes.Journal.End.Load())
+			p.log.Warningf("Another program has removed or replaced %s or its journal. The next write starts a new "+
+				"journal. To restore a snapshot, stop the server first.", dir.RDB)
 		}
+		j.isOrphan.Store(isOrphan)
 	}()
 }
 

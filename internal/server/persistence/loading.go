@@ -433,13 +433,10 @@ func (p *Persistence) Reload(w *keyspace.Worker, save, flush, merge bool) error 
 	stats, found, err := p.loadRDB(p.dir.RDB, []*keyspace.Worker{w}, mode)
 	p.loaded = stats
 	if err != nil || !found {
-		p.DisownRDB()
+		p.dir.Disown()
 		return errors.New("ERR Error trying to load the RDB dump, check server logs")
 	}
 	if flush {
-		p.renameMu.Lock()
-		p.setKnownFile(p.dir.RDB)
-		p.renameMu.Unlock()
 		p.rebaseJournal(datadir.RDBIsLater)
 	}
 	p.log.Noticef("DB reloaded by DEBUG RELOAD")

@@ -43,12 +43,11 @@ type Persistence struct {
 	Snapshots       int64           // snapshots started since the statistics were reset
 	StartPause      time.Duration   // how long starting the latest snapshot blocked all clients
 
-	dir        *datadir.Dir   // of the RDB file that the last snapshot was meant for
-	formerDirs []*datadir.Dir // see followRDBPath
-	received   *savePoint     // for the snapshot that Replace is loading
+	dir      *datadir.Dir            // of the RDB file that the last snapshot was meant for
+	dirs     map[string]*datadir.Dir // all that the server has used, by the path of the RDB file
+	received *savePoint              // for the snapshot that Replace is loading
+	watch    dirWatch
 
-	kept    keptCopies
-	crash   crashRecordFile
 	restart replication.Restart // see Restart
 	crashed bool                // the previous process was a master with replicas, and was not shut down
 	// MayBeRestored is set if the data that was loaded at startup may be a backup. If a failover then discards it, a
@@ -63,17 +62,8 @@ type Persistence struct {
 	Starting simtime.Mutex           // held during the initial load
 
 	renameMu simtime.Mutex // held while a snapshot file is created or renamed, which may be slow
-	// knownFile identifies the RDB file that this server last loaded or wrote. After the initial load, it is
-	// guarded by renameMu.
-	knownFile    fileIdentity
-	receivedFile fileIdentity // the last snapshot of a master that became the RDB file; guarded like knownFile
-	// firstRDB is the last knownFile at firstRDBPath, the path at startup; guarded like knownFile.
-	firstRDB     fileIdentity
-	firstRDBPath string
-	// passedOver says what the server has done instead of loading its RDB file, if it has not saved since. It is
-	// guarded like knownFile.
-	passedOver string
-	disowned   bool // DisownRDB has been called since the last save; guarded like knownFile
+	// hasReceivedRDB is set while the RDB file is the snapshot of a master. It is guarded by renameMu.
+	hasReceivedRDB bool
 
 	tempDir atomic.Pointer[string] // directory of the last temporary file, or nil
 
@@ -91,7 +81,6 @@ type Persistence struct {
 	Loaders        []*keyspace.Worker // used for loading
 	ShutdownSignal atomic.Int32       // number of a pending shutdown signal, or 0
 
-	preloadFile string // the value of preload-file at startup, kept because clearPreloadFile resets the parameter
 	// closed when the files of the last backup have been removed; nil before the first removal
 	backupRemoved chan struct{}
 	backlog       backupBacklog // unwritten data of the running backup; used only by the cron
@@ -107,14 +96,17 @@ func New(e *engine.Engine) *Persistence {
 	p.watchAOFConfig()
 	p.cfg.OnChange(func() error {
 		p.journal.hasMoved, p.journal.retryAt = p.rdbPath() != p.dir.RDB, time.Time{}
+		if p.journal.writer.Load() == nil && !p.Incomplete() {
+			p.followRDBPath()
+		}
 		return nil
 	}, "dir", "dbfilename")
 	for _, l := range e.Loops {
 		l.Ctx.FlushAll = func(w *keyspace.Worker, lazy bool) { p.flushAll(l, w, lazy) }
 	}
-	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, p.flushBeforeReplies)
+	e.Hooks.EndOfTurn = append(e.Hooks.EndOfTurn, p.flushBeforeReplies, p.outdateAOFAfterWrite)
 	e.Hooks.CronPeriodic = append(e.Hooks.CronPeriodic, p.tickJournal, p.tickQueue, p.tickAOF, p.tickBackup,
-		p.tickKeptCopy)
+		p.tickDir)
 	e.Hooks.StatsReset = append(e.Hooks.StatsReset, p.resetPersistenceStats)
 	e.Hooks.DiskError = p.diskErrorReply
 	e.Hooks.ClockStepped = append(e.Hooks.ClockStepped, func(delta time.Duration) {
@@ -133,7 +125,7 @@ func (p *Persistence) initPersistence() {
 	p.lastSave.Store(p.engine.Lifecycle.Started.Unix())
 	p.lastSaveSecs = -1
 	p.AOF.init()
-	p.dir, p.journal.nextPart = datadir.New(p.engine.FS, ""), 1
+	p.dir, p.dirs, p.journal.nextPart = new(datadir.Dir), map[string]*datadir.Dir{}, 1
 	p.walkers, p.queue.ender = p.newWalkers(), p.space.NewWorker()
 	if !p.cfg.Sentinel { // a Sentinel has no data to load
 		p.SetLoading(&Loading{LoadState: engine.LoadState{Began: p.engine.Lifecycle.Started}})
@@ -248,6 +240,9 @@ func (p *Persistence) Incomplete() bool {
 func (p *Persistence) Quiescent() bool {
 	return !p.engine.Lifecycle.Exiting.Load() && !p.engine.Hooks.Scripts.IsRunning() && !p.engine.Loading()
 }
+
+// PersistenceEnabled reports whether save rules or the AOF are configured. The caller must hold the gate.
+func (p *Persistence) PersistenceEnabled() bool { return len(p.cfg.Save) != 0 || p.cfg.Appendonly }
 
 // saveStopsWrites reports whether writes must be refused because the last save has failed.
 func (p *Persistence) saveStopsWrites() bool {

@@ -127,8 +127,6 @@ func (p *Persistence) abandonReplace(w *keyspace.Worker, staging *keyspace.Space
 	} else {
 		p.clearDataset(w, p.cfg.ReplicaLazyFlush)
 		// The files on disk now hold more data than the empty keyspace, and must not be overwritten.
-		p.DisownRDB()
-		p.AOF.Owned = false
 		p.engine.Conditions.Set(engine.DataDiscarded, true)
 	}
 	p.SetLoading(nil) // changeLoading would restart the AOF, which must stay off until the data is complete

@@ -16,6 +16,7 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/observe/rates"
+	"vermilion/internal/persist/datadir"
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/persist/snapshot"
 	"vermilion/internal/server/engine"
@@ -46,7 +47,8 @@ type BackgroundSave struct {
 	diskless bool        // it goes to the sockets of replicas
 	point    *savePoint  // nil unless it is to become the RDB file, or the base of the journal
 	// forJournal is set if only the journal needs it; see saveForJournal.
-	forJournal bool
+	forJournal    bool
+	isJournalBase bool // it leaves the RDB file alone
 	// walkers are the workers that traverse the keyspace; see walkers.go. If another worker is about to modify a key
 	// that they have not reached, that worker encodes the key first.
 	walkers []*keyspace.Worker
@@ -229,7 +231,9 @@ func (p *Persistence) writeRDB(w *keyspace.Worker) (*savePoint, error) {
 		err = file.Finish(saver)
 	}
 	if err == nil {
-		err = p.installSavedRDB(file, p.cfg.Dbfilename, point)
+		p.renameMu.Lock() // a canceled snapshot may have begun to rename its own file
+		err = p.installRDB(file, p.cfg.Dbfilename, point)
+		p.renameMu.Unlock()
 	}
 	if err != nil {
 		file.Remove()
@@ -279,6 +283,8 @@ func (p *Persistence) startSave(w *keyspace.Worker, forJournal bool) {
 	b := p.BeginRDB(w, snapshot.Options(p.cfg, p.cfg.RdbVersion))
 	p.saving, b.isBGSAVE = b, true
 	b.point, b.forJournal = point, forJournal
+	// At startup, the data comes from the AOF, and SHUTDOWN NOSAVE must not return to the file that was passed over.
+	b.isJournalBase = forJournal && !p.engine.Loading()
 	p.log.Noticef("Background saving started by pid %d", os.Getpid())
 	go p.runSave(b, p.cfg.Dir(), p.cfg.Dbfilename, p.cfg.RdbSaveIncrementalFsync)
 }
@@ -497,6 +503,10 @@ func (p *Persistence) saveTo(b *BackgroundSave, dir string, incrementalSync bool
 // runSave writes the file for BGSAVE. It runs on its own goroutine.
 func (p *Persistence) runSave(b *BackgroundSave, dir, name string, incrementalSync bool) {
 	defer crash.Guard()
+	if b.point.writer != nil {
+		// The sooner the record knows the new part, the better. tickDir repeats this, and reports a failure.
+		go crash.Guarded(func() { _ = b.point.dir.Watch(datadir.Status{LastPart: b.point.firstPart}) })()
+	}
 	err := p.saveTo(b, dir, incrementalSync, func(file *File) error { return p.installUnlessCanceled(b, file, name) })
 	p.EndSnapshot(b, func(w *keyspace.Worker) { p.finishSave(w, b, err, filepath.Join(dir, name)) })
 }

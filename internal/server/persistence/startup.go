@@ -1,38 +1,39 @@
 package persistence
 
 import (
-	"cmp"
 	"errors"
-	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 	"time"
 
-	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/persist/aof"
 	"vermilion/internal/persist/datadir"
 	"vermilion/internal/persist/journal"
+	"vermilion/internal/protocol/replication"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/engine/changelog"
 )
 
-// A Startup loads the server's files, and opens them for writing. Its methods must be called in order.
+// A Startup carries out the plan of package datadir: it loads the server's files, and opens them for writing. Its
+// methods must be called in order.
 type Startup struct {
-	persist    *Persistence
-	appendOnly bool
+	persist  *Persistence
+	settings datadir.Settings
+	aof      aof.Options
 
-	preloaded bool // preload-file was loaded instead
-	choice    datadir.Choice
-	parts     []journal.Part // those that were replayed
-	commands  int64          // in those parts
+	plan     datadir.Plan
+	parts    []journal.Part // those that were replayed
+	commands int64          // in those parts
 }
 
 // NewStartup records which files to load. The server accepts clients before it loads its data, and one that changes
 // appendonly or dbfilename must not make it load the wrong files, or none.
 func (p *Persistence) NewStartup() *Startup {
-	p.dir = datadir.New(p.engine.FS, p.rdbPath())
-	p.firstRDBPath = p.dir.RDB
-	return &Startup{persist: p, appendOnly: p.cfg.Appendonly}
+	p.dir = p.configuredDir()
+	settings := datadir.Settings{AppendOnly: p.cfg.Appendonly, Preload: p.cfg.PreloadFile}
+	return &Startup{persist: p, settings: settings, aof: p.aofLocation()}
 }
 
 // Load loads the backup in preload-file, the AOF, or the RDB file and its journal. It changes no file, except to repair
@@ -42,77 +43,86 @@ func (s *Startup) Load() (err error) {
 	state := &Loading{LoadState: engine.LoadState{Began: time.Now()}, isStart: true}
 	p.Loaders[0].Exclusively(func() {
 		p.changeLoading(state)
-		s.preloaded, err = p.openAtStart(s.appendOnly)
+		err = s.open()
 	})
 	if err != nil {
+		for line := range strings.Lines("Can't start: " + err.Error()) {
+			p.log.Log(logfile.Warning, strings.TrimSpace(line))
+		}
 		return err
 	}
-	if s.preloaded {
-		return p.loadPreloadFile(state)
-	}
-	if err := s.choose(); err != nil {
-		p.log.Warningf("Can't read the journal: %v. Exiting.", err)
-		return err
-	}
-	if s.choice.AOF {
+	s.logPlan()
+	switch s.plan.Source {
+	case datadir.FromPreload:
+		return p.loadPreloadFile(state, s.settings.Preload)
+	case datadir.FromAOF:
 		return p.startFromAOF(state, p.AOF.Set)
+	case datadir.FromJournal:
+		if s.parts, err = p.dir.Find(s.plan.Journal); err != nil {
+			p.log.Warningf("Can't read the journal: %v. Exiting.", err)
+			return err
+		}
+		s.parts = slices.DeleteFunc(s.parts, func(part journal.Part) bool { return part.Number > s.plan.LastPart })
 	}
-	p.setKnownFile(p.dir.RDB)
-	if !s.hasJournal() {
-		err = p.startFromRDB(state, p.dir.RDB)
-	} else {
+	if s.hasJournal() {
 		err = s.loadWithJournal(state)
+	} else if !s.plan.SkipsRDB {
+		err = p.startFromRDB(state, p.dir.RDB)
 	}
 	p.savedImportMode.Store(state.importMode.Load())
-	if p.loaded.Keys != 0 && s.appendOnly && !p.engine.InGroup() && !p.AOF.Set.Exists() {
+	if p.loaded.Keys != 0 && s.settings.AppendOnly && !p.engine.InGroup() && !p.AOF.Set.Exists() {
 		p.log.Warningf("No append-only file found. Creating one from the data in the RDB file.")
 	}
 	return err
 }
 
-// choose decides which files to load.
-func (s *Startup) choose() error {
+// open gets the plan, and reads the manifest of the AOF. The gate must be held exclusively.
+func (s *Startup) open() (err error) {
 	p := s.persist
-	var aofPaths []string
-	if p.AOF.Set.Exists() {
-		aofPaths = p.AOF.Set.Paths()
-	}
-	var err error
-	// A shutdown in between would take the unread record for an empty one, and remove it.
-	p.Loaders[0].Exclusively(func() {
-		err = p.dir.Open()
-		s.choice = p.dir.Choose(aofPaths, s.appendOnly)
-	})
-	if err != nil && !errors.Is(err, fsys.ErrLocked) {
+	if err = aof.RecoverStaged(s.aof); err != nil {
 		return err
 	}
-	rdbName, aofName := filepath.Base(p.dir.RDB), p.AOF.Set.DirName
+	p.AOF.Set = aof.NewSet(s.aof)
+	if s.plan, err = p.dir.Open(s.settings); err == nil && s.plan.Source != datadir.FromPreload {
+		p.AOF.Set, err = aof.OpenSet(s.aof)
+	}
+	return err
+}
+
+// logPlan explains where the plan departs from the configuration.
+func (s *Startup) logPlan() {
+	log, rdbName, aofName := s.persist.log, filepath.Base(s.persist.dir.RDB), s.aof.DirName
+	if s.plan.IgnoresPreload {
+		log.Warningf("Ignoring preload-file and loading the append-only file, which was created from %s. "+
+			"To restore the backup again, move the directory %s away.", s.settings.Preload, aofName)
+	}
 	const overruled = "Loading %s although appendonly is %s, because %s. To load %s instead, move %[1]s away."
-	if s.choice.Reason != "" && s.choice.AOF {
-		p.log.Warningf(overruled, aofName, "no", s.choice.Reason, rdbName)
-	} else if s.choice.Reason != "" {
-		p.log.Warningf(overruled, rdbName, "yes", s.choice.Reason, aofName)
+	if s.plan.Reason != "" && s.plan.Source == datadir.FromAOF {
+		log.Warningf(overruled, aofName, "no", s.plan.Reason, rdbName)
+	} else if s.plan.Reason != "" {
+		log.Warningf(overruled, rdbName, "yes", s.plan.Reason, aofName)
 	}
-	if s.choice.AOF {
-		s.choice.Base = ""
-	} else if s.choice.Journal.Part != 0 {
-		s.parts, err = p.dir.Find(s.choice.Journal)
-		return err
+	if s.plan.Start == datadir.Restored && s.plan.Replicas > 0 {
+		log.Noticef("The files are not those that this server has left, so they count as a restore.")
 	}
-	return nil
 }
 
 // hasJournal reports whether the journal has data that the RDB file may lack.
-func (s *Startup) hasJournal() bool { return len(s.parts) != 0 || s.choice.Base != "" }
+func (s *Startup) hasJournal() bool { return len(s.parts) != 0 || s.plan.UsesBase }
 
 // basePath returns the path of the snapshot that the journal continues.
-func (s *Startup) basePath() string { return cmp.Or(s.choice.Base, s.persist.dir.RDB) }
+func (s *Startup) basePath() string {
+	if s.plan.UsesBase {
+		return s.persist.dir.BasePath(s.plan.Journal.Part)
+	}
+	return s.persist.dir.RDB
+}
 
 // loadWithJournal loads the snapshot as the writes of the journal have found it, and replays them.
 func (s *Startup) loadWithJournal(state *Loading) (err error) {
 	p := s.persist
 	mode := loadPreamble
-	state.expiredAt = s.choice.LoadedAt
+	state.expiredAt = s.plan.LoadedAt
 	if state.expiredAt != 0 {
 		mode = loadData
 	} else if p.engine.IsReplica() {
@@ -123,8 +133,10 @@ func (s *Startup) loadWithJournal(state *Loading) (err error) {
 	}
 	var lineage changelog.LineageReader
 	p.replay(engine.FromJournal, p.Loaders, state, &lineage, func(h *aof.Handler) {
-		if _, err = p.loadRDBAtStart(state, s.basePath(), mode); err != nil {
-			return
+		if s.plan.UsesBase || !s.plan.SkipsRDB {
+			if _, err = p.loadRDBAtStart(state, s.basePath(), mode); err != nil {
+				return
+			}
 		}
 		lineage.Base(state.Stream.Lineage())
 		err = s.replayParts(h)
@@ -161,81 +173,59 @@ func (s *Startup) replayParts(h *aof.Handler) error {
 	return nil
 }
 
-// OpenFiles starts the AOF or the journal, and sets aside what the loaded data does not include. It logs any error.
+// OpenFiles sets aside what the loaded data does not include, and starts the AOF or the journal. It logs any error.
 func (s *Startup) OpenFiles() error {
-	p, w := s.persist, s.persist.Loaders[0]
-	w.Exclusively(func() { p.evaluateCrashRecord(s.choice.AOF, s.preloaded) })
-	if s.choice.AOF {
-		s.passOverRDB()
-	}
-	partsErr := s.tidyParts()
-	p.AOF.Owned = s.choice.AOF || s.appendOnly
-	if s.appendOnly {
-		return s.openAOF()
-	}
-	if s.choice.AOF {
-		p.recordAOF(p.dir, p.AOF.Set, false, datadir.AOFIsLater)
-	}
-	var save *BackgroundSave
+	p, w, hasLoadedAOF := s.persist, s.persist.Loaders[0], s.plan.Source == datadir.FromAOF
+	var beginErr error
 	w.Exclusively(func() {
-		switch {
-		case s.preloaded || p.engine.Lifecycle.Exiting.Load():
-		case partsErr != nil && p.wantsJournal():
-			p.failJournal(partsErr)
-		case !s.choice.AOF:
-			s.openJournal()
-		case p.wantsJournal(): // its base must be complete before the first write
-			p.saveForJournal(w)
-			save = p.saving
+		if !p.engine.Lifecycle.Exiting.Load() {
+			s.noteRestart()
+			beginErr = p.dir.Begin(s.plan, s.parts, p.crashed || p.restart.Empty)
+		}
+		p.journal.nextPart = max(s.plan.Journal.Part+int64(len(s.parts)), 1)
+	})
+	p.AOF.Owned = hasLoadedAOF || s.settings.AppendOnly
+	var err error
+	switch {
+	case p.engine.Lifecycle.Exiting.Load():
+	case s.settings.AppendOnly:
+		err = s.openAOF()
+	case hasLoadedAOF:
+		s.leaveAOF()
+	case s.plan.Source != datadir.FromPreload:
+		w.Exclusively(func() { s.openJournal(beginErr) })
+	}
+	w.Exclusively(func() {
+		if err == nil && !p.engine.Lifecycle.Exiting.Load() {
+			p.reportRecordError(p.dir.Store(p.journal.nextPart - 1))
 		}
 	})
-	if save != nil {
-		<-save.Done
-	}
-	return nil
+	return err
 }
 
-// passOverRDB is called if the AOF has been loaded. The next save replaces the RDB file only if that is what the
-// configuration intends, and the AOF is known to have all of its data.
-func (s *Startup) passOverRDB() {
-	p, order := s.persist, s.choice.Order
-	hasAll := order == datadir.AOFIsLater || order == datadir.SameData || p.isIncluded(p.dir.RDB, p.restart.Loaded)
-	if s.appendOnly && hasAll {
-		p.setKnownFile(p.dir.RDB)
-	} else if fsys.IsRegular(p.engine.FS, p.dir.RDB) {
-		p.passedOver = "has loaded the append-only file instead"
-	}
+// noteRestart tells rollback protection what the server has found. The gate must be held exclusively.
+func (s *Startup) noteRestart() {
+	p, r := s.persist, &s.persist.restart
+	r.Empty = !p.engine.HasData() && !r.Loaded.Known() && s.plan.Source != datadir.FromPreload
+	r.Replicas, r.ServedID = s.plan.Replicas, s.plan.ServedID
+	p.MayBeRestored = r.Replicas > 0 && s.plan.Start == datadir.Restored && !r.Empty
+	p.crashed = r.Replicas > 0 && s.plan.Start == datadir.Crashed
 }
 
-// tidyParts removes the parts of the journal that the RDB file supersedes, and sets aside those that were not replayed.
-func (s *Startup) tidyParts() error {
-	p := s.persist
-	if !p.dir.IsClaimed() {
-		return nil
-	}
-	next := s.choice.Journal.Part + int64(len(s.parts))
-	p.Loaders[0].Exclusively(func() { p.journal.nextPart = max(next, 1) })
-	p.removeParts(p.dir, 0, s.choice.Journal.Part)
-	for _, part := range s.parts {
-		if !part.Damaged {
-			continue
-		}
-		folder, name := filepath.Split(p.dir.Path(part.Number))
-		newName := p.preservedName(folder, name)
-		kept := fmt.Sprintf("The file is kept as %s", newName)
-		if err := p.engine.FS.Link(p.dir.Path(part.Number), filepath.Join(folder, newName)); err != nil {
-			kept = "The file can't be kept beyond the next snapshot: " + logfile.Strerror(err)
-		}
-		p.log.Warningf("The journal %s is damaged after %d bytes, so the rest was not replayed. %s",
-			name, part.Size, kept)
-	}
-	return p.preserveParts(p.dir, next, lastPart, s.choice.Base)
+// Restart returns what the server has found at startup. mayLackWrites is true if it has crashed while it was a master
+// with replicas, or has started empty.
+func (p *Persistence) Restart() (r replication.Restart, mayLackWrites bool) {
+	return p.restart, p.crashed || p.restart.Empty
 }
 
 // openAOF starts the AOF, which from then on has all writes.
 func (s *Startup) openAOF() error {
-	p := s.persist
-	err := p.startAOF(s.choice.AOF)
+	p, order := s.persist, s.plan.Order
+	if s.plan.Source != datadir.FromAOF {
+		p.dir.SupersedeAOF(p.AOF.Set)
+		order = datadir.AOFIsLater
+	}
+	err := p.startAOF()
 	if p.engine.Lifecycle.Exiting.Load() { // a shutdown may have aborted writing the AOF, which is not a startup error
 		return nil
 	}
@@ -243,47 +233,63 @@ func (s *Startup) openAOF() error {
 		p.log.Warningf("Can't open the append-only file: %s", logfile.Strerror(err))
 		return err
 	}
-	p.reportRecordError(p.dir.Adopt(datadir.Choice{}))
-	p.recordAOF(p.dir, p.AOF.Set, true, p.orderOfNewAOF())
+	err = p.dir.RecordAOF(p.AOF.Set.Paths(), true, order)
+	if err != nil && s.plan.Source == datadir.FromPreload { // a restart would load the backup again, and lose writes
+		p.log.Warningf("Can't record that the append-only file was created from preload-file: %v", err)
+		return err
+	}
+	p.reportRecordError(err)
 	p.removeParts(p.dir, 0, lastPart)
 	return nil
 }
 
-// openJournal continues or starts the journal on top of the loaded snapshot. The gate must be held exclusively.
-func (s *Startup) openJournal() {
-	p, choice := s.persist, s.choice
-	if choice.Order == datadir.SameData {
-		choice.Order = datadir.RDBIsLater
-	}
-	switch {
-	case !p.wantsJournal():
-		p.reportRecordError(p.dir.Adopt(choice))
-	case !s.hasJournal():
-		p.rebaseJournal(choice.Order)
-	default:
-		if err := p.dir.Adopt(choice); err != nil {
-			p.failJournal(err)
-			return
+// leaveAOF goes on without the AOF that the server has loaded.
+func (s *Startup) leaveAOF() {
+	p, w := s.persist, s.persist.Loaders[0]
+	p.recordAOF(p.dir, p.AOF.Set, false, datadir.AOFIsLater)
+	var save *BackgroundSave
+	w.Exclusively(func() {
+		p.expectUnloggedWrite()
+		if p.wantsJournal() && !p.engine.Lifecycle.Exiting.Load() { // its base must be complete before the first write
+			p.saveForJournal(w)
+			save = p.saving
 		}
-		var replayed, last int64
-		for _, part := range s.parts {
-			replayed, last = replayed+part.Length, part.Length
-		}
-		p.startJournal(journal.Position{ID: choice.Journal.ID, Part: p.journal.nextPart}, last)
-		p.setJournalBase(-replayed, p.identify(s.basePath()).Size)
+	})
+	if save != nil {
+		<-save.Done
 	}
+}
+
+// openJournal continues or starts the journal on top of the loaded snapshot, unless err says that other parts are in
+// its way. The gate must be held exclusively.
+func (s *Startup) openJournal(err error) {
+	p := s.persist
+	if !p.wantsJournal() || p.engine.Lifecycle.Exiting.Load() {
+		return
+	}
+	if err == nil && !s.hasJournal() {
+		p.rebaseJournal(s.plan.Order)
+		return
+	}
+	if err = errors.Join(err, p.dir.Store(p.journal.nextPart)); err != nil {
+		p.failJournal(err)
+		return
+	}
+	var replayed, last int64
+	for _, part := range s.parts {
+		replayed, last = replayed+part.Length, part.Length
+	}
+	p.startJournal(journal.Position{ID: s.plan.Journal.ID, Part: p.journal.nextPart}, last)
+	p.setJournalBase(-replayed, p.fileSize(s.basePath()))
 }
 
 // Finish leaves the loading state. The gate must be held exclusively.
 func (s *Startup) Finish() {
 	p := s.persist
 	p.changeLoading(nil)
-	p.LoadedForeignAOF = s.choice.AOF && !s.choice.OwnsAOF
+	p.LoadedForeignAOF = s.plan.HasForeignAOF
 	p.savedDirty -= s.commands // the save rules count the replayed writes too
-	if s.choice.Base != "" {
+	if s.plan.UsesBase {
 		p.savedDirty -= max(p.loaded.Keys, 1) // any of them may differ from the RDB file
-	}
-	if p.engine.InGroup() {
-		p.closeDir(p.dir, false)
 	}
 }

@@ -51,3 +51,24 @@ func TestServerLeavesProcessAlone(t *testing.T) {
 		t.Errorf("the exception %q is no longer needed", use)
 	}
 }
+
+var fileTime = regexp.MustCompile(`(\.ModTime|(FS|fs|files)\.Times)$`)
+
+// TestOnlyDatadirReadsFileTimes keeps the question of whose file this is in one place.
+func TestOnlyDatadirReadsFileTimes(t *testing.T) {
+	var readers []string
+	for name, f := range readSource(t).files {
+		if !strings.HasPrefix(name, "internal/server/") && !strings.HasPrefix(name, "internal/persist/") {
+			continue
+		}
+		for n := range ast.Preorder(f) {
+			if sel, ok := n.(*ast.SelectorExpr); ok && fileTime.MatchString(types.ExprString(sel)) {
+				readers = append(readers, path.Dir(name))
+			}
+		}
+	}
+	slices.Sort(readers)
+	if got := slices.Compact(readers); !slices.Equal(got, []string{"internal/persist/datadir"}) {
+		t.Errorf("these packages read the times of files: %q; want only datadir", got)
+	}
+}

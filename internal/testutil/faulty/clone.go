@@ -39,7 +39,7 @@ func (copies nodeCopies) of(n *node) *node {
 		return copies[n]
 	}
 	c := &node{
-		dir: n.dir, perm: n.perm, modified: n.modified, born: n.born,
+		dir: n.dir, perm: n.perm, times: n.times,
 		data: n.data.share(), disk: n.disk.share(), edits: slices.Clone(n.edits),
 	}
 	copies[n] = c

@@ -237,6 +237,9 @@ func (f *FS) find(name string) (dir *node, base string, n *node, err error) {
 // change applies a directory change to the visible state and records it for SyncDir.
 func (f *FS) change(c change) {
 	c.apply(visible)
+	if c.node != nil {
+		c.node.changed = time.Now()
+	}
 	f.unsynced = append(f.unsynced, c)
 }
 
@@ -268,7 +271,8 @@ func (f *FS) OpenFile(name string, flag int, perm fs.FileMode) (fsys.File, error
 		return fail(ErrCrashed)
 	}
 	if n == nil {
-		n = &node{perm: perm, modified: time.Now(), born: time.Now()}
+		now := time.Now()
+		n = &node{perm: perm, times: times{now, now, now, now}}
 		f.change(change{dir: dir, name: base, node: n})
 	} else if flag&os.O_TRUNC != 0 && writes {
 		n.edit(edit{off: 0, truncate: true})
@@ -373,15 +377,15 @@ func (f *FS) Available(string) (bytes int64, known bool) {
 	return max(free, 0), free >= 0
 }
 
-// BirthTime implements fsys.FS.
-func (f *FS) BirthTime(name string) int64 {
+// Times implements fsys.FS.
+func (f *FS) Times(name string) fsys.Times {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	_, _, n, err := f.find(name)
-	if err != nil || n == nil {
-		return 0
+	if err != nil || n == nil || n.dir {
+		return fsys.Times{}
 	}
-	return n.born.UnixNano()
+	return fsys.Times{Born: n.born.UnixNano(), Accessed: n.accessed.UnixNano(), Changed: n.changed.UnixNano()}
 }
 
 // Remove implements fsys.FS.

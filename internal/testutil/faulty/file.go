@@ -8,6 +8,7 @@ import (
 	"os"
 	"slices"
 	"syscall"
+	"time"
 
 	"vermilion/internal/base/fsys"
 )
@@ -78,6 +79,7 @@ func (f *file) readAt(crashing bool, p []byte, off int64) (int, error) {
 		}
 		return 0, io.EOF
 	}
+	f.node.noteRead()
 	n := copy(p, f.node.data.bytes[off:])
 	if n < len(p) {
 		return n, io.EOF
@@ -209,12 +211,21 @@ func (f *file) Stat() (fs.FileInfo, error) {
 }
 
 func (f *file) Chmod(mode fs.FileMode) error {
+	return f.setAttribute(func() { f.node.perm = mode.Perm() })
+}
+
+func (f *file) SetModTime(t time.Time) error {
+	return f.setAttribute(func() { f.node.modified = t })
+}
+
+func (f *file) setAttribute(set func()) error {
 	crashing, err := f.begin(Chmod)
 	if err != nil {
 		return err
 	}
 	defer f.fs.mu.Unlock()
-	return pathError("chmod", f.name, f.fs.applyUnlessLost(crashing, func() { f.node.perm = mode.Perm() }))
+	f.node.changed = time.Now()
+	return pathError("chmod", f.name, f.fs.applyUnlessLost(crashing, set))
 }
 
 // Chown fails, because files have no owners here.
@@ -228,6 +239,10 @@ func (f *file) Lock() error {
 	defer f.fs.mu.Unlock()
 	if crashing {
 		return pathError("lock", f.name, ErrCrashed)
+	}
+	// As on NFS, where the lock of a directory would not reach other machines either.
+	if f.flag&(os.O_WRONLY|os.O_RDWR) == 0 {
+		return pathError("lock", f.name, syscall.EBADF)
 	}
 	if holder := f.node.lockedBy; holder != nil && holder != f && !holder.closed && holder.epoch == f.epoch {
 		return fsys.ErrLocked

@@ -22,8 +22,16 @@ type node struct {
 	data     contents            // visible file contents
 	disk     contents            // durable file contents
 	edits    []edit              // unsynced edits, oldest first
-	modified time.Time
-	born     time.Time
+	times
+}
+
+type times struct{ born, modified, accessed, changed time.Time }
+
+// noteRead updates the access time as Linux does by default.
+func (t *times) noteRead() {
+	if !t.accessed.After(t.modified) || !t.accessed.After(t.changed) {
+		t.accessed = time.Now()
+	}
 }
 
 // contents is one version of what a file holds. Copies share their bytes until one of them overwrites some.
@@ -75,7 +83,7 @@ type change struct {
 }
 
 func newDir(perm fs.FileMode) *node {
-	return &node{dir: true, perm: perm, names: [2]map[string]*node{{}, {}}, modified: time.Now()}
+	return &node{dir: true, perm: perm, names: [2]map[string]*node{{}, {}}, times: times{modified: time.Now()}}
 }
 
 func (c change) touches(dir *node, name string) bool {
@@ -98,6 +106,7 @@ func (n *node) edit(e edit) {
 	n.data.apply(e)
 	n.edits = append(n.edits, e)
 	n.modified = time.Now()
+	n.changed = n.modified
 }
 
 // sync makes a file's edits durable.

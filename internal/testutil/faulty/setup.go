@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
+	"time"
 
 	"vermilion/internal/base/fsys"
 )
@@ -25,4 +27,16 @@ func (f *FS) WriteFile(name string, data []byte) error {
 		err = f.SyncDir(name)
 	}
 	return err
+}
+
+// Chtimes sets the access and modification times of a file, as touch and cp -p do.
+func (f *FS) Chtimes(name string, accessed, modified time.Time) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	_, _, n, err := f.find(name)
+	if err != nil || n == nil {
+		return pathError("chtimes", name, syscall.ENOENT)
+	}
+	n.accessed, n.modified, n.changed = accessed, modified, time.Now()
+	return nil
 }

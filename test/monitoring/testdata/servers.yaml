@@ -435,6 +435,6 @@ tests:
         exp_alerts:
           - exp_labels: {job: shop, instance: a, severity: warning}
             exp_annotations:
-              summary: a of shop has kept a copy of data that its master may lack.
+              summary: a of shop has kept a file with data that it may lack now.
               runbook_url: docs/operations/alerts.md#vermilioncopykept
       - {alertname: VermilionCopyKept, eval_time: 3m, exp_alerts: []}

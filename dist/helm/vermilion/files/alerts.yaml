@@ -206,7 +206,7 @@ groups:
         expr: vermilion_repl_kept_copies{job!=""} > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} of {{ $labels.job }} has kept a copy of data that its master may lack."
+          summary: "{{ $labels.instance }} of {{ $labels.job }} has kept a file with data that it may lack now."
           runbook_url: docs/operations/alerts.md#vermilioncopykept
 
   - name: vermilion-sentinel

@@ -147,7 +147,6 @@ func (g *Group) load(ctx context.Context, t raftgroup.Task) error {
 func (g *Group) loadFile(
 	ctx context.Context, file raftgroup.SnapshotFile, load persistence.LoadFunc,
 ) (db int, err error) {
-	g.persist.DisownRDB()
 	err = g.dir.ReadSnapshot(ctx, file, func(in io.Reader) (err error) {
 		db, err = load(in)
 		return err

@@ -160,14 +160,6 @@ func (c *Log) annotateOffset() {
 	}
 }
 
-// LastWriteInFile returns the Lineage.LastWrite that a reader finds in a master's append-only file, if the file reaches
-// the position end.
-func (c *Log) LastWriteInFile() (lastWrite, end int64) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	return c.File.annotated.lastWrite, c.File.End.Load()
-}
-
 // A LineageReader reconstructs the lineage from an append-only file. The zero value is ready to use.
 type LineageReader struct {
 	lineage replication.Lineage

@@ -77,6 +77,7 @@ func TestPreloadFile(t *testing.T) {
 					want := c.Digest()
 					c.Want("mset b 2 c 3", "OK")
 					ts.Stop()
+					disk.Kill()
 					writeFile(t, disk, "/old", "appendonly.aof", setA)
 					writeFile(t, disk, "/old", "torn.aof", setA+"*3\r\n$3\r\nset")
 					wantKept := 1
@@ -119,6 +120,7 @@ func TestPreloadOwnLog(t *testing.T) {
 		ts.Dial().Want("set a 1", "OK")
 		for _, want := range []string{"2", "3"} {
 			ts.StopAfterAOFWrite()
+			disk.Kill()
 			ts = servertest.StartWithAOF(t, disk, preloading("aof:/appendonlydir/appendonly.aof.manifest", true))
 			ts.Dial().Want("incr a", want)
 		}
@@ -135,6 +137,7 @@ func TestPreloadFails(t *testing.T) {
 		ts := servertest.StartWithAOF(t, disk)
 		ts.Dial().Want("set a 1", "OK")
 		ts.StopAfterAOFWrite()
+		disk.Kill()
 		writeFile(t, disk, "/old", "empty.aof", "")
 		writeFile(t, disk, "/old", "lost.manifest", "file gone.rdb seq 1 type b\n")
 		writeFile(t, disk, "/old", "damaged.aof", "nonsense")
@@ -166,6 +169,7 @@ func backedUp(t *testing.T, seed uint64) *faulty.FS {
 	c.Want("config set appendfsync always", "OK") // so that these writes survive a machine crash
 	c.Want("incr a", "2")
 	ts.Stop()
+	disk.Kill()
 	return disk
 }
 
@@ -250,9 +254,11 @@ func TestPreloadAgain(t *testing.T) {
 					c = ts.Dial()
 				}
 				ts.Stop()
+				disk.Kill()
 				ts = servertest.StartWithAOF(t, disk)
 				ts.Dial().Want("get a", "4")
 				ts.Stop()
+				disk.Kill()
 				servertest.StartWithAOF(t, disk, preloading(sealed, true)).Dial().Want("get a", "1")
 			})
 		})
@@ -267,6 +273,7 @@ func TestPreloadKeepsRDB(t *testing.T) {
 		ts := servertest.StartWithAOF(t, disk)
 		ts.Dial().Want("save", "OK")
 		ts.Stop()
+		disk.Kill()
 		ts = servertest.StartWithAOF(t, disk, preloading(sealed, false))
 		c := ts.Dial()
 		for _, want := range []string{sealed, ""} {
@@ -277,6 +284,27 @@ func TestPreloadKeepsRDB(t *testing.T) {
 		}
 		if n := countPreserved(disk, "dump.rdb"); n != 1 {
 			t.Errorf("%d RDB files kept, want 1", n)
+		}
+	})
+}
+
+// Version 0.1.0 has named the backup in a file of its own, next to the AOF.
+func TestPreloadMarkerIsConverted(t *testing.T) {
+	servertest.Run(t, func(t *testing.T) {
+		disk := backedUp(t, 1)
+		if err := disk.Remove("/dump.rdb.state"); err != nil {
+			t.Fatal(err)
+		}
+		const marker = "appendonly.aof.preloaded"
+		writeFile(t, disk, "/appendonlydir", marker, sealed)
+		for _, want := range []string{"3", "4"} {
+			ts := servertest.StartWithAOF(t, disk, preloading(sealed, true))
+			ts.Dial().Want("incr a", want)
+			ts.StopAfterAOFWrite()
+			disk.Kill()
+		}
+		if _, err := disk.Stat("/appendonlydir/" + marker); err == nil {
+			t.Error("the marker is still there")
 		}
 	})
 }

@@ -108,5 +108,5 @@ func (m *Master) InfoStream(i *infotext.Writer) {
 	if lineage := m.changes.Lineage(); lineage.Known() {
 		i.Word("repl_lineage", lineage.String())
 	}
-	m.persist.InfoKeptCopy(i)
+	m.persist.InfoKeptFiles(i)
 }

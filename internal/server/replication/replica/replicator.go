@@ -221,8 +221,8 @@ func (rp *Replicator) promote(w *keyspace.Worker) {
 	rp.engine.Become(engine.Role{})
 	rp.changes.BeginTimeline()
 	// A failed full synchronization may have emptied the keyspace, which disables saving. The current data is now
-	// authoritative, so allow saving again. Files with the old data will be preserved under another name.
-	rp.engine.Conditions.Set(engine.DataDiscarded, false)
+	// authoritative, so allow saving again.
+	rp.persist.AcceptDiscardedData()
 	rp.restartAOF()
 }
 
