@@ -1,8 +1,10 @@
 package persistence
 
 import (
+	"os"
 	"sync"
 
+	"vermilion/internal/persist/rdb"
 	"vermilion/internal/protocol/replication"
 )
 
@@ -89,4 +91,21 @@ func (p *Persistence) restartStream(history replication.History, offset int64, d
 func (p *Persistence) recordWrites() {
 	p.changes.Stream.CreateBacklog()
 	p.changes.UpdateReplicaSink()
+}
+
+// hasLoadedAllOf reports whether the loaded dataset is known to have all writes of an RDB file.
+func (p *Persistence) hasLoadedAllOf(path string) bool {
+	f, err := p.engine.FS.OpenFile(path, os.O_RDONLY, 0)
+	if err != nil {
+		return false
+	}
+	defer f.Close() //nolint:errcheck // the file is only read
+	r := rdb.NewReader(f, rdb.ReadOptions{})
+	for record, err := r.Next(); err == nil && record.Kind == rdb.RecordAux; record, err = r.Next() {
+		if string(record.Name) == auxLineage {
+			relation := replication.ParseLineage(string(record.Aux)).Compare(p.restart.Loaded)
+			return relation == replication.Same || relation == replication.Behind
+		}
+	}
+	return false
 }

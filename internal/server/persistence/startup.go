@@ -176,6 +176,9 @@ func (s *Startup) replayParts(h *aof.Handler) error {
 // OpenFiles sets aside what the loaded data does not include, and starts the AOF or the journal. It logs any error.
 func (s *Startup) OpenFiles() error {
 	p, w, hasLoadedAOF := s.persist, s.persist.Loaders[0], s.plan.Source == datadir.FromAOF
+	if s.plan.HasForeignAOF && s.settings.AppendOnly && p.hasLoadedAllOf(p.dir.RDB) { // only the loaded data tells that
+		s.plan.KeepsRDB = false
+	}
 	var beginErr error
 	w.Exclusively(func() {
 		if !p.engine.Lifecycle.Exiting.Load() {
