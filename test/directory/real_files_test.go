@@ -114,6 +114,7 @@ func (p *process) start(options ...string) bool {
 		oracle.Eventually(p.t, "the master has synchronized its replica, or yields", func() bool {
 			return p.isYielding() || strings.Contains(p.info(), "state=online")
 		})
+		p.awaitSnapshots()
 	}
 	return true
 }
@@ -136,9 +137,13 @@ func (p *process) read() data {
 	return toData(p.must("LRANGE", "writes", "0", "-1"))
 }
 
-// pause also waits for a rewrite, and until a running server has looked at its files.
+// pause is long enough for a running server to look at its files, and to renew its journal.
 func (p *process) pause() {
 	time.Sleep(2100 * time.Millisecond)
+	p.awaitSnapshots()
+}
+
+func (p *process) awaitSnapshots() {
 	oracle.Eventually(p.t, "no snapshot is running", func() bool {
 		return p.server == nil || !strings.Contains(p.info(), "_in_progress:1")
 	})
