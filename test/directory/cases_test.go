@@ -165,8 +165,10 @@ func TestKeptFilesAreCountedAndBounded(t *testing.T) {
 		for i := range 6 {
 			restoreAfter(strings.Repeat(fmt.Sprint("next", i), 10_000))
 		}
-		if newest := s.wantFiles("dump.rdb.journal.[0-9].kept-*", 3)[2]; !strings.Contains(s.ReadFile(newest), "next5") {
-			s.t.Error("the newest file is gone")
+		kept := s.Glob("dump.rdb.journal.[0-9].kept-*")
+		if len(kept) > 3 || !strings.Contains(s.ReadFile(kept[0]), "large") ||
+			!strings.Contains(s.ReadFile(kept[len(kept)-1]), "next5") {
+			s.t.Errorf("the files are %q, want at most three, with the first and the last", kept)
 		}
 	})
 }
@@ -224,5 +226,93 @@ func TestFailedLockIsReported(t *testing.T) {
 		s.start()
 		s.AwaitLog("Can't lock /data/dump.rdb.state")
 		s.AwaitInfo("journal_active", "1")
+	})
+}
+
+// The neighbor has the default names for its AOF. The server has none, and arrives as a copy.
+func TestCopyDoesNotAdoptTheAOFOfANeighbor(t *testing.T) {
+	story(t, func(s *simulated, _ *world.World) {
+		neighbor := []string{"--appendonly", "yes", "--dbfilename", "neighbor.rdb"}
+		s.start()
+		s.write("own")
+		s.Must("SAVE")
+		s.changeFiles(pack)
+		s.Kill()
+		for range 2 {
+			s.start(neighbor...)
+			s.write("neighbor")
+			s.Stop()
+			s.pause()
+			s.changeFiles(unpack)
+			s.archive = nil
+			s.start()
+			s.want("own ")
+			s.Kill()
+		}
+	})
+}
+
+func TestGroupSparesTheAOFOfANeighbor(t *testing.T) {
+	story(t, func(s *simulated, _ *world.World) {
+		neighbor := []string{"--appendonly", "yes", "--dbfilename", "neighbor.rdb", "--save", ""}
+		s.start(neighbor...)
+		s.write("neighbor")
+		s.Stop()
+		s.start("--raft-group", "g", "--raft-nodes", s.Addr(), "--raft-dir", "own", "--protected-mode", "no")
+		s.AwaitInfo("raft_is_leader", "1")
+		s.write("group")
+		s.Stop()
+		s.start(neighbor...)
+		s.want("neighbor ")
+	})
+}
+
+// Root has downloaded the file, and later gives it to the server's account.
+func TestFileThatBecomesReadableIsNoRestore(t *testing.T) {
+	story(t, func(s *simulated, _ *world.World) {
+		s.start("--appendonly", "yes", "--save", "")
+		s.write("early")
+		s.WriteFile("download", "a snapshot")
+		s.OnDisk(func(op faulty.Op, name string) error {
+			if op == faulty.Open && strings.HasSuffix(name, "/dump.rdb") {
+				return os.ErrPermission
+			}
+			return nil
+		})
+		s.check(s.Disk().Rename(world.Dir+"/download", rdbPath))
+		s.Stop()
+		s.OnDisk(nil)
+		s.Start()
+		s.want("early ")
+	})
+}
+
+func TestTidyingAnOutdatedAOFIsNoRestore(t *testing.T) {
+	story(t, func(s *simulated, _ *world.World) {
+		s.start("--appendonly", "yes")
+		s.write("early")
+		s.Must("CONFIG", "SET", "appendonly", "no")
+		s.write("late")
+		s.Stop()
+		s.pause()
+		s.WriteFile(s.wantFiles("appendonlydir/*.incr.aof", 1)[0], "")
+		s.start()
+		s.want("early late ")
+	})
+}
+
+func TestPreloadedAOFOutlastsTheRecord(t *testing.T) {
+	story(t, func(s *simulated, _ *world.World) {
+		s.start()
+		s.write("backup")
+		s.Must("SAVE")
+		s.changeFiles(backUp)
+		s.Stop()
+		s.start("--appendonly", "yes", "--preload-file", "rdb:"+backupPath)
+		s.write("later")
+		s.Stop()
+		s.Remove("dump.rdb.state")
+		s.Start()
+		s.want("backup later ")
 	})
 }

@@ -64,7 +64,7 @@ var (
 	//
 	//	1   The RDB file, the AOF, their order, and the start of the journal.
 	//	2   The journal's own base.
-	//	3   The replicas, the shutdown and preload-file, which had files of their own. Foreign RDB files.
+	//	3   What the crash record held, foreign RDB files, and the last part of the journal.
 	State = Format{"state", 3}
 
 	// Segments is the contents of a search index in an RDB file, which package segment describes. Its number starts

@@ -2,6 +2,7 @@ package aof
 
 import (
 	"bytes"
+	"errors"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -56,7 +57,7 @@ func (s *Set) Supersede(paths []string, keep func() error) {
 // keepSuperseded calls the function of Supersede, if that is still due. The caller must hold mu.
 func (s *Set) keepSuperseded() (err error) {
 	if s.keep != nil {
-		err = s.keep()
+		err = errors.Join(s.keep(), s.SetOrigin(""))
 	}
 	if err == nil {
 		s.keep = nil

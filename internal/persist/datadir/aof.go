@@ -30,7 +30,7 @@ func (d *Dir) RecordAOF(paths []string, isInUse bool, order Order) error {
 	r, found := &d.record, listAOF(d.FS, paths)
 	r.AOF, r.SyncedAOF, d.aofPaths = aofFiles{found.first.identity, found.size}, 0, paths
 	if isInUse {
-		r.AOF.Size, r.Preload = growing, d.settings.preloadSum()
+		r.AOF.Size = growing
 	}
 	if order != Unordered {
 		r.setOrder(order)

@@ -32,7 +32,6 @@ type Dir struct {
 	lockHasFailed  bool
 	record, stored record // what the file should hold, and what it holds
 	found          listing
-	settings       Settings
 	own            content  // of the RDB file that the dataset includes, and that a save may therefore replace
 	ownsJournal    bool     // the parts of the journal belong to the dataset; until then, the record stays as it is
 	inGroup        bool     // see JoinGroup
@@ -142,7 +141,7 @@ func (d *Dir) CheckRDB() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	rdb := identify(d.FS, d.RDB)
-	if !rdb.exists() || rdb.content == d.own || (d.ownsJournal && rdb.content == d.record.RDB.File.content) {
+	if !rdb.exists() || rdb.matches(d.own) || (d.ownsJournal && rdb.matches(d.record.RDB.File.content)) {
 		return nil
 	}
 	return fmt.Errorf("a snapshot would supersede %s, which this server has not written", d.RDB)
@@ -158,7 +157,7 @@ func (d *Dir) Install(temp string, s Snapshot, rename func() error) (recordErr, 
 		recordErr = d.claim()
 	}
 	r, next := &d.record, identify(d.FS, temp).identity
-	if old := identify(d.FS, d.RDB); old.Size != 0 && old.content != d.own {
+	if old := identify(d.FS, d.RDB); old.Size != 0 && !old.matches(d.own) {
 		if err := d.setAside("may have data that this server lacks", d.link, d.RDB); err != nil {
 			return recordErr, fmt.Errorf("keeping the file %s, which this server has not loaded: %w", d.RDB, err)
 		}
@@ -184,7 +183,7 @@ func (d *Dir) Install(temp string, s Snapshot, rename func() error) (recordErr, 
 func (d *Dir) RemoveRDB() (bool, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if rdb := identify(d.FS, d.RDB); !rdb.exists() || rdb.content != d.own {
+	if rdb := identify(d.FS, d.RDB); !rdb.exists() || !rdb.matches(d.own) {
 		return false, nil
 	}
 	d.record.setRDB(entry{})
@@ -267,7 +266,7 @@ func (d *Dir) write() error {
 	if !d.IsClaimed() || !d.ownsJournal {
 		return nil
 	}
-	r.IsForeign, r.SeenPart = r.RDB.File.exists() && r.RDB.File.content != d.own, 0
+	r.IsForeign, r.SeenPart = r.RDB.File.exists() && !r.RDB.File.matches(d.own), 0
 	if r.Replicas > 0 && fsys.IsRegular(d.FS, d.Path(r.firstPart())) {
 		r.SeenPart = r.firstPart() // the sync below makes its name durable
 	}

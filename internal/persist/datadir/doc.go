@@ -22,7 +22,8 @@
 // # Limits
 //
 // A file that comes back with the same content, birth time and modification time counts as unchanged. That happens if
-// cp -p overwrites a file with its own copy, which leaves no other trace than chmod does.
+// cp -p overwrites a file with its own copy, which leaves no other trace than chmod does. In a copy of the directory
+// whose files have all got new times, only the content counts until the first start.
 //
 // A copy of the record allows only the parts of the journal that it knows, because later ones may be left from the
 // server whose directory the copy has overwritten. It learns of a part a few milliseconds after that has begun. If the

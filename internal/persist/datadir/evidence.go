@@ -32,15 +32,16 @@ func (e evidence) compare(f file, recorded identity) []fate {
 	switch {
 	case !f.exists() && recorded.exists():
 		return []fate{removed}
-	case f.content != recorded.content, f.Born != recorded.Born && own.Born == e.Born:
+	case !f.matches(recorded.content), f.Born != recorded.Born && own.Born == e.Born:
 		return []fate{placed}
 	// A power failure can take the modification time back, but only writing advances it.
 	case f.ModTime <= recorded.ModTime, own.ModTime > e.ModTime, f.isTouched():
 		return []fate{unchanged}
-	case f.isOverwritten(): // with the same bytes
+	// It has been overwritten with the same bytes, or by touch -m. That is too little to give up a later AOF.
+	case f.isOverwritten() && e.NextRDB.Order != AOFIsLater:
 		return []fate{placed}
 	}
-	return []fate{unchanged, placed} // it has been read since, which hides whether it was touched or overwritten
+	return []fate{unchanged, placed}
 }
 
 // watchDelay is more than the time that a running server needs to record a foreign RDB file; see Dir.Watch.
@@ -60,7 +61,7 @@ func (e evidence) rdbFates(aofIsUnchanged bool) (entry, []fate) {
 	switch {
 	case !e.rdb.exists():
 		return e.NextRDB, []fate{removed}
-	case e.isCopy() && !e.NextRDB.File.exists() && e.isLeftOver(e.rdb):
+	case e.isCopy() && !e.NextRDB.File.exists() && e.isLeftOver(e.rdb) && e.rdb.changed < e.listing.record.arrival():
 		return e.NextRDB, []fate{stray}
 	case e.isCopy() && e.rdb.arrival() <= e.listing.record.arrival(): // a save may have overtaken the copying
 		return e.NextRDB, []fate{stray, placed}
@@ -79,7 +80,7 @@ func (e evidence) rdbFates(aofIsUnchanged bool) (entry, []fate) {
 func (e evidence) aofFates() []fate {
 	switch isGrowing := e.AOF.Size == growing; {
 	case e.AOF == aofFiles{} && e.Version != 0 && e.aof.exists && e.isCopy() && e.isLeftOver(e.aof.first):
-		return []fate{stray}
+		return []fate{unknown, stray}
 	case e.AOF == aofFiles{}:
 		return []fate{unknown}
 	case !e.aof.exists:
@@ -92,7 +93,12 @@ func (e evidence) aofFates() []fate {
 	return e.compare(e.aof.first, e.AOF.First)
 }
 
-// isLeftOver reports whether a file was written in this directory before a copy was unpacked over it. A file of the
+// hasNewBase reports whether the base file of the AOF has been written since it was recorded.
+func (e evidence) hasNewBase() bool {
+	return !e.aof.first.matches(e.AOF.First.content) || e.aof.first.ModTime > e.AOF.First.ModTime
+}
+
+// isLeftOver reports whether a file may have been in this directory before a copy was unpacked over it. A file of the
 // copy is born after its modification time.
 func (e evidence) isLeftOver(f file) bool {
 	return f.Born <= f.ModTime && f.ModTime < e.listing.record.arrival()

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -161,8 +162,9 @@ func (d *Dir) KeepCopy(temp string) (name string, err error) {
 	return filepath.Base(path), d.finishKeeping(size)
 }
 
-// finishKeeping makes a new set durable. It then deletes the oldest of the others while they exceed their bound, or
-// leave no space for a save, which needs at least the given number of bytes.
+// finishKeeping makes a new set durable. It then deletes the others while they exceed their bound, or leave no space
+// for a save, which needs at least the given number of bytes. The older ones go first, except for the very first: that
+// has the data from before an operator began to try one backup after another.
 func (d *Dir) finishKeeping(need int64) error {
 	if err := d.FS.SyncDir(d.aof.Dir); err != nil {
 		return err
@@ -178,12 +180,20 @@ func (d *Dir) finishKeeping(need int64) error {
 	if available, known := d.FS.Available(d.aof.Dir); known {
 		excess = max(excess, max(need, stat(d.FS, d.RDB).Size)-available)
 	}
-	for i, f := range files {
-		if f.at == files[len(files)-1].at || (excess <= 0 && (i == 0 || f.at != files[i-1].at)) {
+	times := slices.Sorted(maps.Keys(sizes))
+	if len(times) > 1 {
+		times[len(times)-1] = times[0] // in place of the new set
+	}
+	for _, at := range times[min(1, len(times)):] {
+		if excess <= 0 {
 			break
 		}
-		d.deleteKept(f)
-		excess -= f.size
+		for _, f := range files {
+			if f.at == at {
+				d.deleteKept(f)
+			}
+		}
+		excess -= sizes[at]
 	}
 	d.listKept()
 	return nil

@@ -28,6 +28,7 @@ type aofListing struct {
 	first     file  // the base file
 	size      int64 // of the other files
 	lastWrite int64
+	origin    string // see aof.Set.Origin
 }
 
 // A file is a file as it is now. The zero value is a missing one.
@@ -48,12 +49,12 @@ func (f file) isOverwritten() bool {
 	return f.accessed != 0 && (f.accessed < f.ModTime || f.accessed == f.Born)
 }
 
-func (d *Dir) list(preload string) listing {
+func (d *Dir) list(own file, preload string) listing {
 	r := &d.record
 	parts, _ := d.List(0, endOfJournal) // loading reports an unreadable directory
 	_, preloaded, _ := strings.Cut(preload, ":")
 	l := listing{
-		record: stat(d.FS, d.path()), rdb: identify(d.FS, d.RDB),
+		record: own, rdb: identify(d.FS, d.RDB),
 		hasBase:      fsys.IsRegular(d.FS, d.BasePath(r.Base.Journal.Part)),
 		hasSeenPart:  fsys.IsRegular(d.FS, d.Path(r.SeenPart)),
 		hasJournal:   len(parts) != 0,
@@ -64,6 +65,7 @@ func (d *Dir) list(preload string) listing {
 	quiet.Logf = func(logfile.Level, string, ...any) {} // a damaged AOF is no obstacle to preload-file
 	if set, err := aof.OpenSet(quiet); err == nil && set.Exists() {
 		l.aof = listAOF(d.FS, set.Paths())
+		l.aof.origin = set.Origin()
 	}
 	return l
 }

@@ -1,18 +1,12 @@
 package datadir
 
-import (
-	"hash/crc64"
-	"slices"
-)
+import "slices"
 
 // Settings are the parameters that bear on what a start loads.
 type Settings struct {
 	AppendOnly bool
 	Preload    string // preload-file
 }
-
-// preloadSum returns the value of record.Preload for an AOF that is created with these settings.
-func (s Settings) preloadSum() uint64 { return crc64.Checksum([]byte(s.Preload), crcTable) }
 
 // A Source is what a start loads.
 type Source uint8
@@ -62,7 +56,7 @@ type Plan struct {
 // each choice.
 func decide(r record, l listing, s Settings) (choices []Plan) {
 	e := evidence{&r, l}
-	isOwnAOF := s.AppendOnly && l.aof.exists && (l.preloadIsAOF || r.Preload == s.preloadSum())
+	isOwnAOF := s.AppendOnly && l.aof.exists && (l.preloadIsAOF || l.aof.origin == s.Preload)
 	if s.Preload != "" && !isOwnAOF {
 		return []Plan{e.withReplicas(Plan{Start: Restored, Source: FromPreload, KeepsRDB: !l.preloadIsRDB})}
 	}
@@ -72,8 +66,10 @@ func decide(r record, l listing, s Settings) (choices []Plan) {
 			p := e.choose(recorded, rdb, aof, s.AppendOnly)
 			p.Start = e.kindOfStart(p, rdb, aof)
 			p.IgnoresPreload = s.Preload != "" && !l.preloadIsAOF
-			if !slices.ContainsFunc(choices, func(other Plan) bool { return other.Source == p.Source }) {
+			if i := slices.IndexFunc(choices, func(other Plan) bool { return other.Source == p.Source }); i < 0 {
 				choices = append(choices, e.withReplicas(p))
+			} else if p.Start == Restored { // no replica may take over on a guess
+				choices[i].Start = Restored
 			}
 		}
 	}
@@ -89,8 +85,9 @@ func (e evidence) choose(recorded entry, rdb, aof fate, appendOnly bool) Plan {
 	hasAll := rdb == unchanged && aof == unchanged && (p.Order == AOFIsLater || p.Order == SameData) // the AOF has
 	switch {
 	case aof == stray:
-		usesAOF, p.Reason, p.Order = false, later, RDBIsLater
-	case aof == placed && rdb != placed:
+		usesAOF = false
+	// An outdated AOF that has only been cut, or packed and unpacked, has been tidied up.
+	case aof == placed && rdb != placed && (appendOnly || p.Order != RDBIsLater || e.hasNewBase()):
 		usesAOF, p.Reason, p.Order = true, put, AOFIsLater
 	case aof != unchanged:
 		p.Order = Unordered
@@ -128,7 +125,7 @@ func (e evidence) continueSnapshot(recorded entry, rdb fate) Plan {
 		return Plan{Snapshot: Snapshot{Order: recorded.Order}}
 	case rdb != unchanged && rdb != stray:
 		return Plan{}
-	case e.hasBase && recorded == e.RDB && recorded.File.content == e.Base.File.content:
+	case e.hasBase && recorded == e.RDB && recorded.File.matches(e.Base.File.content):
 		p.Snapshot, p.UsesBase = e.Base.Snapshot, true
 	}
 	if p.Journal.Part != 0 && e.hasJournal {

@@ -45,8 +45,8 @@ func TestDecideAfterACrash(t *testing.T) {
 			func(_ *record, l *listing) { l.rdb.ModTime, l.rdb.accessed = at(200), at(200) },
 			[]int{asLeft}, []int{asLeft}, Crashed,
 		},
-		"cp of the same bytes": {
-			func(_ *record, l *listing) { l.rdb.ModTime = at(200) }, []int{restore}, []int{restore}, Restored,
+		"cp of the same bytes, or touch -m": {
+			func(_ *record, l *listing) { l.rdb.ModTime = at(200) }, []int{restore}, []int{asLeft, restore}, Crashed,
 		},
 		"touch or cp, and a read": {
 			func(_ *record, l *listing) { l.rdb.ModTime, l.rdb.accessed = at(200), at(300) },
@@ -85,6 +85,25 @@ func TestDecideAfterACrash(t *testing.T) {
 			if !slices.EqualFunc(plans, choices, isRight) || (source == FromAOF && plans[0].Start != c.start) {
 				t.Errorf("%s, for source %d: got %+v", name, source, plans)
 			}
+		}
+	}
+}
+
+func TestNoReplicaTakesOverFromAFileThatMayBeARestore(t *testing.T) {
+	r, l := crashed(false)
+	l.hasJournal, l.rdb.ModTime, l.rdb.accessed = false, at(200), at(300)
+	if plans := decide(r, l, Settings{}); len(plans) != 1 || plans[0].Start != Restored {
+		t.Errorf("got %+v", plans)
+	}
+}
+
+func TestFileInACopyWithoutSnapshot(t *testing.T) {
+	for changed, want := range map[int64]int{50: 1, 300: 2} { // it is left over, or may have been moved in
+		r, l := crashed(false)
+		r.setRDB(entry{Snapshot: r.RDB.Snapshot})
+		l.record, l.rdb.changed = writtenAt(200, 0), at(changed)
+		if plans := decide(r, l, Settings{}); len(plans) != want || !plans[0].SkipsRDB {
+			t.Errorf("changed at %d: got %+v", changed, plans)
 		}
 	}
 }

@@ -21,11 +21,10 @@ type record struct {
 	// Base describes the journal's own snapshot, if it has one. Its File is the RDB file that this supersedes.
 	Base entry
 
-	ModTime   int64  // of the record's own file
-	IsForeign bool   // the dataset may lack the data of the file in RDB
-	LastPart  int64  // the last part of the journal that has begun
-	Preload   uint64 // the checksum of the preload-file from which the AOF was created, or 0
-	Stopped   bool   // the server has been shut down, and its files hold what the operator wants
+	ModTime   int64 // of the record's own file
+	IsForeign bool  // the dataset may lack the data of the file in RDB
+	LastPart  int64 // the last part of the journal that has begun
+	Stopped   bool  // the server has been shut down, and its files hold what the operator wants
 
 	// The remaining fields are set by a master with replicas, which must tell a crash from a restore.
 	Replicas  int64    // the largest number that it had at once under ServedID
@@ -122,7 +121,12 @@ type identity struct {
 
 type content struct {
 	Size int64
-	Sum  uint64 // of the first and the last bytes, where an RDB file has its time and its checksum
+	Sum  uint64 // of the first and the last bytes, where an RDB file has its time and its checksum; 0 if unknown
+}
+
+// matches reports whether two contents are the same, as far as the server could read them.
+func (c content) matches(other content) bool {
+	return c.Size == other.Size && (c.Sum == other.Sum || c.Sum == 0 || other.Sum == 0)
 }
 
 func (i identity) exists() bool { return i != identity{} }

@@ -23,21 +23,19 @@ import (
 func (d *Dir) Open(s Settings) (Plan, error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	own := stat(d.FS, d.path()) // first, because reading changes the access time
 	err := d.read()
 	if err != nil && !errors.Is(err, fsys.ErrLocked) {
 		return Plan{}, err
 	}
-	l := d.list(s.Preload)
+	l := d.list(own, s.Preload)
 	if err == nil {
 		d.upgrade(l)
 	}
-	d.found, d.settings = l, s
+	d.found = l
 	choices := decide(d.record, l, s)
 	if len(choices) > 1 {
-		return Plan{}, d.refusal(choices)
-	}
-	if choices[0].Source == FromPreload && s.AppendOnly && err != nil { // each restart would load the backup again
-		return Plan{}, fmt.Errorf("preload-file needs a dbfilename that no other server uses: %s: %w", d.path(), err)
+		return Plan{}, d.refusal(choices, s)
 	}
 	return choices[0], nil
 }
@@ -65,7 +63,11 @@ func (d *Dir) read() error {
 }
 
 // refusal returns the error for a start that has several choices.
-func (d *Dir) refusal(choices []Plan) error {
+func (d *Dir) refusal(choices []Plan, s Settings) error {
+	var aofPaths []string // unless they may be those of another server
+	if s.AppendOnly || d.record.AOF != (aofFiles{}) {
+		aofPaths = aof.List(d.aof)
+	}
 	rdb, folder := filepath.Base(d.RDB), filepath.Dir(d.RDB)
 	parts, _ := d.List(0, endOfJournal) // Open has just listed them
 	aside := shellWord(fmt.Sprint("not-loaded-", d.nextKeptTime()))
@@ -80,17 +82,17 @@ func (d *Dir) refusal(choices []Plan) error {
 	}
 	text := "the files do not tell whether a backup has been put in place. Run one of these commands, and start again."
 	for _, p := range choices {
-		what, command := rdb+" alone", moveAway(slices.Concat(aof.List(d.aof), parts, []string{d.path()})...)
+		what, command := rdb+" alone", moveAway(slices.Concat(aofPaths, parts, []string{d.path()})...)
 		switch {
 		case p.Source == FromAOF:
 			what = d.aof.DirName + ", with appendonly yes"
 			command = moveAway(slices.Concat([]string{d.RDB, d.path()}, parts)...)
 		case p.SkipsRDB:
-			what, command = "the journal", moveAway(append(aof.List(d.aof), d.RDB)...)
+			what, command = "the journal", moveAway(append(aofPaths, d.RDB)...)
 		case p.Source == FromJournal:
 			what, command = rdb+" and its journal", " && touch -c -- "+shellWord(rdb)
-			if d.found.aof.exists {
-				command += moveAway(aof.List(d.aof)...)
+			if len(aofPaths) != 0 {
+				command += moveAway(aofPaths...)
 			}
 		}
 		text += fmt.Sprintf("\nTo load %s: cd %s%s", what, shellWord(folder), command)
@@ -119,13 +121,10 @@ func (d *Dir) Begin(p Plan, replayed []journal.Part, keepsReplicas bool) error {
 	if !keepsReplicas {
 		r.Replicas = 0
 	}
-	if d.settings.Preload == "" {
-		r.Preload = 0
-	}
 	if !p.KeepsRDB {
 		d.own = rdb.content
 	}
-	if p.Source != FromAOF && (r.AOF != aofFiles{} || p.Order == RDBIsLater) { // it may be a copy, or in use at a crash
+	if p.Source != FromAOF && r.AOF != (aofFiles{}) { // it may be a copy, or have been in use at a crash
 		r.AOF = aofFiles{d.found.aof.first.identity, d.found.aof.size}
 	}
 	if p.Source == FromPreload { // the other files stay as they are until the server writes its own
@@ -220,7 +219,7 @@ func isOtherProcess(id string) bool {
 // JoinGroup sets aside the files from the time before the server joined a Raft group: its AOF, its journal and, if
 // withRDB is set, its RDB file. The group's data supersedes them, but a server that leaves the group would load them.
 // From then on, the record only tells the server's own RDB file from another.
-func (d *Dir) JoinGroup(withRDB bool) error {
+func (d *Dir) JoinGroup(s Settings, withRDB bool) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	if d.inGroup {
@@ -232,7 +231,7 @@ func (d *Dir) JoinGroup(withRDB bool) error {
 		}
 	}
 	r, rdb := d.record, identify(d.FS, d.RDB).identity
-	if rdb.content == r.NextRDB.File.content && !r.IsForeign {
+	if rdb.matches(r.NextRDB.File.content) && (!r.IsForeign || r.NextRDB != r.RDB) {
 		d.own = rdb.content
 	}
 	const why = "is superseded by the data of the Raft group"
@@ -240,8 +239,11 @@ func (d *Dir) JoinGroup(withRDB bool) error {
 	if withRDB && rdb.exists() {
 		paths, rdb = append(paths, d.RDB), identity{}
 	}
-	err = errors.Join(err, d.setAsideAOF(why, d.FS.Rename, aof.List(d.aof)), d.setAside(why, d.FS.Rename, paths...))
-	_ = d.FS.Remove(filepath.Join(d.aof.Dir, d.aof.DirName)) // unless it holds the files of another server
+	err = errors.Join(err, d.setAside(why, d.FS.Rename, paths...))
+	if s.AppendOnly || r.AOF != (aofFiles{}) { // otherwise it may be that of another server
+		err = errors.Join(err, d.setAsideAOF(why, d.FS.Rename, aof.List(d.aof)))
+		_ = d.FS.Remove(filepath.Join(d.aof.Dir, d.aof.DirName)) // unless it holds other files
+	}
 	if err != nil {
 		return err
 	}

@@ -6,20 +6,15 @@ import (
 	"fmt"
 	"io/fs"
 	"math"
-	"path/filepath"
 	"strconv"
 
 	"vermilion/internal/base/formats"
 	"vermilion/internal/base/fsys"
 )
 
-// This file converts versions 1 and 2 of the record, and the two files that it has taken over; see package formats.
+// This file converts versions 1 and 2 of the record, and the file that it has taken over; see package formats.
 
 func (d *Dir) crashRecordPath() string { return d.RDB + ".replicas" }
-
-func (d *Dir) preloadMarkerPath() string {
-	return filepath.Join(d.aof.Dir, d.aof.DirName, d.aof.FileName+".preloaded")
-}
 
 // upgrade completes d.record with what an earlier version has left.
 func (d *Dir) upgrade(l listing) {
@@ -32,9 +27,6 @@ func (d *Dir) upgrade(l listing) {
 		if r.Born == 0 || r.Born != l.record.Born { // it may be a copy, in which no time counts
 			r.Born, r.ModTime = -1, 0
 		}
-	}
-	if backup, err := fsys.ReadFile(d.FS, d.preloadMarkerPath()); err == nil {
-		r.Preload = Settings{Preload: string(backup)}.preloadSum()
 	}
 	if err := d.readCrashRecord(l); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		d.warnf("Ignoring %s, so a crash of this master goes unnoticed: %v", d.crashRecordPath(), err)
@@ -85,8 +77,5 @@ func (d *Dir) readCrashRecord(l listing) error {
 // lacksWatch reports whether the record comes from a server that did not record foreign RDB files.
 func (r *record) lacksWatch() bool { return r.Version < 3 }
 
-// removeConverted removes the files that upgrade has read, once the record has their content.
-func (d *Dir) removeConverted() {
-	_ = d.FS.Remove(d.crashRecordPath()) // usually there is none
-	_ = d.FS.Remove(d.preloadMarkerPath())
-}
+// removeConverted removes the file that upgrade has read, once the record has its content. Usually there is none.
+func (d *Dir) removeConverted() { _ = d.FS.Remove(d.crashRecordPath()) }

@@ -76,7 +76,7 @@ func (d *Dir) noteRDB() bool {
 		return r.RDB.File != old
 	}
 	rdb := identify(d.FS, d.RDB)
-	if rdb.exists() && rdb.content != d.own && (old.content == d.own || !old.exists()) {
+	if rdb.exists() && !rdb.matches(d.own) && (old.matches(d.own) || !old.exists()) {
 		d.warnf("Another program has written %s. That is no restore, because the append-only file is in use. To "+
 			"restore a snapshot, stop the server first.", filepath.Base(d.RDB))
 	}
@@ -94,7 +94,7 @@ func (d *Dir) hasRecordedRDB() bool {
 		return false
 	case rdb.ModTime == recorded.ModTime:
 		return true
-	case rdb.isOverwritten() || identify(d.FS, d.RDB).content != recorded.content:
+	case rdb.isOverwritten() || !identify(d.FS, d.RDB).matches(recorded.content):
 		return false
 	}
 	if r.NextRDB == r.RDB {

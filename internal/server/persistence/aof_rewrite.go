@@ -139,6 +139,11 @@ func tempRewrite() string { return fmt.Sprintf("temp-rewriteaof-bg-%d.aof", os.G
 func (p *Persistence) runRewrite(r *rewrite, dir string) {
 	defer crash.Guard()
 	err := p.writeRewrite(r, dir)
+	if err == nil && r.initial {
+		if err := p.AOF.Set.SetOrigin(p.atStart.Preload); err != nil {
+			p.log.Warningf("Can't record that the append-only file was created from preload-file: %v", err)
+		}
+	}
 	p.EndSnapshot(r.BackgroundSave, func(*keyspace.Worker) { p.finishRewrite(r, err) })
 }
 

@@ -212,7 +212,7 @@ func (p *Persistence) RetireFiles(w *keyspace.Worker, withRDB bool) {
 		dir = p.dir
 		p.clearPreloadFile()
 	})
-	if err := dir.JoinGroup(withRDB); err != nil && !errors.Is(err, fsys.ErrLocked) {
+	if err := dir.JoinGroup(p.atStart, withRDB); err != nil && !errors.Is(err, fsys.ErrLocked) {
 		p.log.Warningf("Can't set aside the files that the data of the Raft group supersedes: %v. Remove them before "+
 			"this server runs alone again.", err)
 	}

@@ -47,6 +47,7 @@ type Persistence struct {
 	dirs     map[string]*datadir.Dir // all that the server has used, by the path of the RDB file
 	received *savePoint              // for the snapshot that Replace is loading
 	watch    dirWatch
+	atStart  datadir.Settings
 
 	restart replication.Restart // see Restart
 	crashed bool                // the previous process was a master with replicas, and was not shut down

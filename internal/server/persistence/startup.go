@@ -32,8 +32,8 @@ type Startup struct {
 // appendonly or dbfilename must not make it load the wrong files, or none.
 func (p *Persistence) NewStartup() *Startup {
 	p.dir = p.configuredDir()
-	settings := datadir.Settings{AppendOnly: p.cfg.Appendonly, Preload: p.cfg.PreloadFile}
-	return &Startup{persist: p, settings: settings, aof: p.aofLocation()}
+	p.atStart = datadir.Settings{AppendOnly: p.cfg.Appendonly, Preload: p.cfg.PreloadFile}
+	return &Startup{persist: p, settings: p.atStart, aof: p.aofLocation()}
 }
 
 // Load loads the backup in preload-file, the AOF, or the RDB file and its journal. It changes no file, except to repair
@@ -229,6 +229,9 @@ func (s *Startup) openAOF() error {
 		order = datadir.AOFIsLater
 	}
 	err := p.startAOF()
+	if err == nil {
+		err = p.AOF.Set.SetOrigin(s.settings.Preload)
+	}
 	if p.engine.Lifecycle.Exiting.Load() { // a shutdown may have aborted writing the AOF, which is not a startup error
 		return nil
 	}
@@ -236,12 +239,7 @@ func (s *Startup) openAOF() error {
 		p.log.Warningf("Can't open the append-only file: %s", logfile.Strerror(err))
 		return err
 	}
-	err = p.dir.RecordAOF(p.AOF.Set.Paths(), true, order)
-	if err != nil && s.plan.Source == datadir.FromPreload { // a restart would load the backup again, and lose writes
-		p.log.Warningf("Can't record that the append-only file was created from preload-file: %v", err)
-		return err
-	}
-	p.reportRecordError(err)
+	p.recordAOF(p.dir, p.AOF.Set, true, order)
 	p.removeParts(p.dir, 0, lastPart)
 	return nil
 }
@@ -249,6 +247,7 @@ func (s *Startup) openAOF() error {
 // leaveAOF goes on without the AOF that the server has loaded.
 func (s *Startup) leaveAOF() {
 	p, w := s.persist, s.persist.Loaders[0]
+	_ = p.AOF.Set.SetOrigin("") // cannot fail
 	p.recordAOF(p.dir, p.AOF.Set, false, datadir.AOFIsLater)
 	var save *BackgroundSave
 	w.Exclusively(func() {

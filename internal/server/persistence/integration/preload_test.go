@@ -287,24 +287,3 @@ func TestPreloadKeepsRDB(t *testing.T) {
 		}
 	})
 }
-
-// Version 0.1.0 has named the backup in a file of its own, next to the AOF.
-func TestPreloadMarkerIsConverted(t *testing.T) {
-	servertest.Run(t, func(t *testing.T) {
-		disk := backedUp(t, 1)
-		if err := disk.Remove("/dump.rdb.state"); err != nil {
-			t.Fatal(err)
-		}
-		const marker = "appendonly.aof.preloaded"
-		writeFile(t, disk, "/appendonlydir", marker, sealed)
-		for _, want := range []string{"3", "4"} {
-			ts := servertest.StartWithAOF(t, disk, preloading(sealed, true))
-			ts.Dial().Want("incr a", want)
-			ts.StopAfterAOFWrite()
-			disk.Kill()
-		}
-		if _, err := disk.Stat("/appendonlydir/" + marker); err == nil {
-			t.Error("the marker is still there")
-		}
-	})
-}
