@@ -195,7 +195,7 @@ func TestReplaceRefuses(t *testing.T) {
 	for text, want := range map[string]string{
 		"user a on\nuser a off":       "WARNING: Duplicate user 'a' found on line 2. ",
 		"usr a on":                    "f:1 should start with user keyword followed by the username. ",
-		"\n\nuser a +nosuch +x foo #": "f:3: Error in applying operation '+nosuch': Unknown command or category name in ACL. f:3: Error in applying operation '+x': Unknown command or category name in ACL. f:3: Syntax error. ",
+		"\n\nuser a +nosuch +x foo #": "f:3: Error in applying operation '+nosuch': Unknown command or category name in ACL. f:3: Error in applying operation '+x': Unknown command or category name in ACL. f:3: Syntax error. (a comment needs a line of its own) ",
 	} {
 		_, err := us.Replace("f", text)
 		if err == nil || !strings.HasPrefix(err.Error(), want+"WARNING: ACL errors") {

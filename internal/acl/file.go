@@ -142,7 +142,7 @@ func (us *Users) Replace(path, text string) (deleted []*User, err error) {
 			}
 			if lineErrs := next.loadLine(path, i+1, words); lineErrs != "" {
 				errs.WriteString(lineErrs)
-				if hint := textfile.Hint(line); hint != "" {
+				if hint := textfile.LineHint(line); hint != "" {
 					errs.WriteString(hint[1:] + " ")
 				}
 				if strings.Contains(strings.Join(words, " "), "\t") {

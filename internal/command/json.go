@@ -1,11 +1,13 @@
 package command
 
 import (
+	"fmt"
 	"math"
 	"slices"
 	"unicode/utf8"
 
 	"vermilion/internal/base/budget"
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/storage/entry"
 	"vermilion/internal/types"
 	"vermilion/internal/types/json"
@@ -70,7 +72,11 @@ func (c *Ctx) parsePath(text []byte) (*json.Path, error) {
 	if !c.budget.Parse(len(text)) {
 		return nil, c.budget.Err()
 	}
-	return json.ParsePath(string(text))
+	path, err := json.ParsePath(string(text))
+	if err != nil {
+		return nil, fmt.Errorf("%w%s", err, textfile.Hint(text))
+	}
+	return path, nil
 }
 
 // jsonPath parses argument i as a path that selects nodes of a document. A missing argument means the document's root.

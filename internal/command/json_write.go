@@ -48,9 +48,9 @@ func (c *Ctx) jsonArg(i int, errPrefix string) (v json.Value, ok bool) {
 	v, err := json.Parse(nil, text, depth)
 	switch {
 	case errors.Is(err, json.ErrNotUTF8):
-		c.Error(errJSONUTF8 + textfile.MarkHint(text))
+		c.Error(errJSONUTF8 + textfile.Hint(text))
 	case err != nil:
-		c.Error(errPrefix + err.Error() + textfile.MarkHint(text))
+		c.Error(errPrefix + err.Error() + textfile.Hint(text))
 	}
 	return v, err == nil
 }

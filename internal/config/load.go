@@ -204,6 +204,9 @@ func (l *loader) parse(sources []source) error {
 				}
 				return l.lineError(line, before+i+1, err)
 			}
+			if warning := textfile.Warning(line, l.at.String()); warning != "" {
+				l.c.warn(warning)
+			}
 		}
 		before += strings.Count(s.text, "\n")
 	}
@@ -222,7 +225,7 @@ func (l *loader) parse(sources []source) error {
 
 // lineError describes the error in a line.
 func (l *loader) lineError(line string, number int, err error) *FileError {
-	e := &FileError{Line: number, Text: line, Reason: err.Error() + textfile.Hint(line)}
+	e := &FileError{Line: number, Text: line, Reason: err.Error() + textfile.LineHint(line)}
 	e.IsOption = l.at.source == commandLineSource
 	if l.depth > 0 {
 		e.Included = l.at.String()

@@ -171,7 +171,7 @@ func (e *Engine) compile(sha, body string) (*Script, error) {
 	s := &Script{SHA1: sha, Flags: flags, Body: body}
 	// Keep the newline after the shebang, so that line numbers match the original source.
 	if s.proto, err = lua.Compile(body[shebang:], "@user_script"); err != nil {
-		return nil, fmt.Errorf("ERR Error compiling script (new function): %w%s", err, textfile.MarkHint(body))
+		return nil, fmt.Errorf("ERR Error compiling script (new function): %w%s", err, textfile.Hint(body))
 	}
 	s.KeyScopedArgs = e.Analyze(s.proto)
 	return s, nil

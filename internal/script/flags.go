@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"strings"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/base/words"
 )
 
@@ -69,7 +70,7 @@ func ParseFlags(body []byte) (flags Flags, length int, err error) {
 		return 0, 0, fmt.Errorf("ERR Invalid engine in script shebang")
 	}
 	if list[0] != "#!lua" {
-		return 0, 0, fmt.Errorf("ERR Unexpected engine in script shebang: %s", list[0])
+		return 0, 0, fmt.Errorf("ERR Unexpected engine in script shebang: %s%s", list[0], textfile.Hint(list[0]))
 	}
 	flags = Declared
 	for _, word := range list[1:] {

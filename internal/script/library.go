@@ -235,7 +235,7 @@ func LibraryName(code string) string {
 // newline that ends the shebang line, so that its line numbers match the original code.
 func parseHeader(code string) (name, language, body string, err error) {
 	if !strings.HasPrefix(code, "#!") {
-		return "", "", "", errors.New("ERR Missing library metadata" + textfile.MarkHint(code))
+		return "", "", "", errors.New("ERR Missing library metadata" + textfile.Hint(code))
 	}
 	end := strings.IndexByte(code, '\n')
 	if end < 0 {

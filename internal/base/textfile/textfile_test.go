@@ -27,7 +27,9 @@ func TestOtherBytesAreKept(t *testing.T) {
 func TestHint(t *testing.T) {
 	for text, want := range map[string]string{
 		"a b\t\n\xff ö": "",
-		"\ufeff{}":      " (the text has a byte order mark)",
+		"{\ufeff}":      " (the text has a byte order mark)",
+		"\u201ca\u201d": " (the text has the curly quote U+201C)",
+		"it\u2019s":     " (the text has the curly quote U+2019)",
 		"a\u00a0b":      " (the text has a no-break space)",
 		"a\u200b":       " (the text has the invisible character U+200B)",
 	} {
@@ -37,12 +39,12 @@ func TestHint(t *testing.T) {
 	}
 }
 
-func TestMarkHint(t *testing.T) {
+func TestHintAboutLeadingMark(t *testing.T) {
 	for text, want := range map[string]bool{
 		"": false, "a": false, "\xff": false, "a\ufeff": false, "\ufeff{}": true, "\xff\xfe{\x00": true, "\xfe\xff": true,
 	} {
-		if got := MarkHint(text); (got != "") != want {
-			t.Errorf("MarkHint(%q) = %q", text, got)
+		if got := Hint(text); strings.Contains(got, "begins with") != want {
+			t.Errorf("Hint(%q) = %q", text, got)
 		}
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"strings"
 
 	"vermilion/internal/base/budget"
+	"vermilion/internal/base/textfile"
 )
 
 // Error is a syntax or evaluation error. Its text is sent to the client unchanged.
@@ -87,8 +88,8 @@ func (p *parser) unexpected(problem string) error {
 	if problem != "" {
 		problem = ": " + problem
 	}
-	return Error(fmt.Sprintf("SEARCH_EXPR Syntax error at offset %d near '%s'%s",
-		p.token.offset, p.token.text, problem))
+	return Error(fmt.Sprintf("SEARCH_EXPR Syntax error at offset %d near '%s'%s%s",
+		p.token.offset, p.token.text, problem, textfile.Hint(p.source)))
 }
 
 // semanticError returns an error, such as an unknown function name, for the construct that was just parsed. Redis

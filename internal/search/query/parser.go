@@ -5,6 +5,7 @@ import (
 	"strconv"
 
 	"vermilion/internal/base/budget"
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/search/analysis"
 	"vermilion/internal/search/schema"
 )
@@ -92,6 +93,9 @@ func Parse(text []byte, o Options) (Node, error) {
 	p.advance()
 	root, err := p.query()
 	if err != nil {
+		if hint := textfile.Hint(text); hint != "" {
+			err = Error(err.Error() + hint)
+		}
 		return nil, err
 	}
 	if p.deferredErr != nil {

@@ -5,9 +5,11 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"strings"
 
 	"vermilion/internal/acl"
 	"vermilion/internal/base/logfile"
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/config"
@@ -52,6 +54,11 @@ func (a *Admin) LoadACLFile(caller *engine.Session) error {
 	deleted, err := a.engine.Users.Replace(path, text)
 	if err != nil {
 		return err
+	}
+	for i, line := range strings.Split(text, "\n") {
+		if warning := textfile.Warning(line, fmt.Sprintf("line %d of %s", i+1, path)); warning != "" {
+			a.engine.Log.Warningf("%s", warning)
+		}
 	}
 	for _, u := range deleted {
 		a.DisconnectUser(caller, u)

@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/base/words"
 )
 
@@ -22,7 +23,8 @@ func parseMix(text string, tests []test) (command, error) {
 	}
 	words, ok := words.Strings(line)
 	if !ok || len(words) == 0 {
-		return command{}, messagef("Invalid value \"%s\" of --mix: the command cannot be split into words", text)
+		return command{}, messagef("Invalid value \"%s\" of --mix: the command cannot be split into words%s", text,
+			textfile.Hint(text))
 	}
 	c := command{label: line, weight: weight}
 	for _, w := range words {

@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/base/words"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/remote"
@@ -177,7 +178,7 @@ func (a *api) line(w http.ResponseWriter, r *http.Request, v *session) {
 		switch {
 		case ctx.Err() != nil: // canceled while waiting for the previous line
 		case !ok:
-			emit(output{Text: "Invalid argument(s)\n"})
+			emit(output{Text: "Invalid argument(s)" + textfile.Hint(q.Line) + "\n"})
 		case len(args) == 0:
 		case err != nil:
 			emit(output{Text: "(error) " + err.Error() + "\n"})

@@ -139,11 +139,12 @@ func parseImportLine(text string, number int) (command, error) {
 	args, ok := words.Strings(text)
 	switch {
 	case !ok:
-		return nil, fmt.Errorf("line %d: unbalanced quotes", number)
+		return nil, fmt.Errorf("line %d: unbalanced quotes%s", number, textfile.Hint(text))
 	case len(args) == 0:
 		return nil, nil
 	case len(args) < 3 || !command(args).isOneOf(importable):
-		return nil, fmt.Errorf("line %d: command %.50q is not allowed in an import, or is incomplete", number, args[0])
+		return nil, fmt.Errorf("line %d: command %.50q is not allowed in an import, or is incomplete%s", number,
+			args[0], textfile.Hint(text))
 	}
 	args[0] = strings.ToUpper(args[0])
 	if !strings.HasSuffix(text, "\n") && !isWhole(args) {
