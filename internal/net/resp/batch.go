@@ -53,6 +53,9 @@ func ParseBatch(cmds []ParsedCommand, args [][]byte, buf []byte, lim *Limits) (n
 				return n, slots[:used]
 			}
 			end := start + int(size)
+			if !isCRLF(buf, end) {
+				return n, slots[:used]
+			}
 			cmdArgs[i] = buf[start:end:end]
 			pos = end + 2
 			if i == 0 {
@@ -108,10 +111,10 @@ func lastWord(buf []byte, pos int) uint64 {
 // the line. The function contains no loop, so that it can be inlined.
 func shortHeader(line uint64) (n int64, size int) {
 	first, second := int64(line>>8&0xff)-'0', int64(line>>16&0xff)-'0'
-	if uint64(first) <= 9 && second == '\r'-'0' {
+	if uint64(first) <= 9 && uint16(line>>16) == crlf {
 		return first, len("$1\r\n")
 	}
-	if uint64(first-1) <= 8 && uint64(second) <= 9 && byte(line>>24) == '\r' {
+	if uint64(first-1) <= 8 && uint64(second) <= 9 && uint16(line>>24) == crlf {
 		return first*10 + second, len("$10\r\n")
 	}
 	return 0, 0
@@ -129,7 +132,7 @@ func longHeader(line []byte) (n int64, size int) {
 		}
 		n = n*10 + int64(d)
 	}
-	if i == 1 || i+1 >= len(line) || line[i] != '\r' || (line[1] == '0' && i > 2) {
+	if i == 1 || i+1 >= len(line) || !isCRLF(line, i) || (line[1] == '0' && i > 2) {
 		return 0, 0
 	}
 	return n, i + 2

@@ -20,9 +20,9 @@
 // incrementally. It stores its position and the arguments so far as offsets from the start of the command, because the
 // buffer may grow and move between calls. No byte is parsed more than twice, however fragmented the input is.
 //
-// Protocol errors have the same conditions and texts as in Redis 7.0's networking.c, including these quirks:
+// A length or a bulk string must end with CRLF, as in Valkey; Redis skips those two bytes unseen. Otherwise, protocol
+// errors have the same conditions and texts as in Redis 7.0's networking.c, including these quirks:
 //
-//   - The two bytes that terminate a length or a bulk string are skipped, not checked.
 //   - A NUL byte hides any later line ending, because Redis searches with C string functions. Such a line fails with
 //     "too big ..." once 64 KiB are buffered.
 //   - The 64 KiB limit is checked only when no line ending is buffered. Whether a longer inline command is accepted

@@ -17,7 +17,7 @@ func (p *Parser) nextInline(args [][]byte, buf []byte, lim *Limits) (_ [][]byte,
 	}
 	all, memory, ok := words.Split(args, line, p.words[:0])
 	if !ok {
-		return args, 0, false, errQuotes
+		return args, 0, false, unbalancedQuotes(line)
 	}
 	p.words = memory
 	p.pos = end + 1

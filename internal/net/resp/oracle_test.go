@@ -128,7 +128,11 @@ func TestOracleRandomRequests(t *testing.T) {
 		if rng.IntN(2) == 0 {
 			request = request[len("no_such "):]
 		}
-		if got, want := redis.raw(request), expectedReply(request, true); got != want {
+		want := expectedReply(request, true)
+		if strings.Contains(want, errCRLF.Text) { // Redis does not check; see TestWrongLength
+			continue
+		}
+		if got := redis.raw(request); got != want {
 			t.Fatalf("seed %d: %q: redis replies %q, we would %q", seed, request, got, want)
 		}
 	}

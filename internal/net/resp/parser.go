@@ -2,6 +2,7 @@ package resp
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math"
 	"slices"
 	"unsafe"
@@ -195,6 +196,9 @@ func (p *Parser) nextMultibulk(args [][]byte, buf []byte, lim *Limits, authentic
 			return args, 0, false, nil
 		}
 		end := p.pos + int(p.bulkLen)
+		if !isCRLF(buf, end) {
+			return args, 0, false, errCRLF
+		}
 		// Grow explicitly, because append would grow in smaller steps and copy far more often.
 		if len(p.args) == cap(p.args) && len(p.args) >= keepArgs {
 			p.args = slices.Grow(p.args, int(min(p.argsLeft, int64(2*len(p.args)))))
@@ -223,6 +227,8 @@ func (p *Parser) multibulkLen(buf []byte, lim *Limits, authenticated bool) (ok b
 		return false, errMultibulkLen
 	case count > maxMultibulkUnauth && !authenticated:
 		return false, errMultibulkUnauth
+	case !isCRLF(buf, end):
+		return false, errCRLF
 	}
 	p.argsLeft = max(count, 0)
 	p.startLine(end + 2)
@@ -253,6 +259,8 @@ func (p *Parser) bulkHeader(buf []byte, lim *Limits, authenticated bool) (ok boo
 		return false, errBulkLen
 	case size > maxBulkLenUnauth && !authenticated:
 		return false, errBulkUnauth
+	case !isCRLF(buf, end):
+		return false, errCRLF
 	}
 	p.pos = end + 2
 	p.bulkLen = size
@@ -272,6 +280,12 @@ func (p *Parser) lineEnd(buf []byte, lim *Limits, tooBig *ProtocolError) (end in
 	}
 	return end, nil
 }
+
+// crlf is "\r\n" as a little-endian number.
+const crlf = '\r' | '\n'<<8
+
+// isCRLF reports whether the two bytes at pos are "\r\n". After an argument, other bytes mean that its length is wrong.
+func isCRLF(buf []byte, pos int) bool { return binary.LittleEndian.Uint16(buf[pos:pos+2]) == crlf }
 
 // scan searches the line at pos for c, resuming where the last call stopped. Like the C string search in Redis, it
 // never advances past a NUL byte.

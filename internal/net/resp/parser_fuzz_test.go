@@ -43,6 +43,9 @@ func modelNext(buf []byte, lim *Limits, authenticated bool) (args [][]byte, n in
 		if pos == 0 || pos+int(size)+2 > len(buf) {
 			return nil, 0, false, err
 		}
+		if !bytes.HasPrefix(buf[pos+int(size):], []byte("\r\n")) {
+			return nil, 0, false, errCRLF
+		}
 		args = append(args, buf[pos:pos+int(size)])
 		pos += int(size) + 2
 	}
@@ -65,6 +68,9 @@ func modelLine(
 	if err := check(n, isInt); err != nil {
 		return 0, 0, err
 	}
+	if buf[end+1] != '\n' {
+		return 0, 0, errCRLF
+	}
 	return n, end + 2, nil
 }
 
@@ -78,7 +84,7 @@ func modelInline(buf []byte, lim *Limits) (args [][]byte, n int, ok bool, err er
 	}
 	args, _, ok = words.Split(nil, bytes.TrimSuffix(buf[:end], []byte("\r")), nil)
 	if !ok {
-		return nil, 0, false, errQuotes
+		return nil, 0, false, unbalancedQuotes(buf[:end])
 	}
 	return args, end + 1, true, nil
 }

@@ -50,7 +50,6 @@ func TestParserCommands(t *testing.T) {
 		{"array", "*2\r\n$3\r\nGET\r\n$1\r\nk\r\nrest", 20, []string{"GET", "k"}},
 		{"empty argument", "*2\r\n$3\r\nGET\r\n$0\r\n\r\n", 19, []string{"GET", ""}},
 		{"binary argument", "*1\r\n$4\r\n\r\n\x00*\r\n", 14, []string{"\r\n\x00*"}},
-		{"line ends are not checked", "*1\rX$4\rYPINGZZ", 14, []string{"PING"}},
 		{"big argument", "*1\r\n$70000\r\n" + long + "\r\n", 70_014, []string{long}},
 		{"empty array", "*0\r\n*1", 4, nil},
 		{"negative array", "*-5\r\nPING\r\n", 5, nil},
@@ -289,6 +288,27 @@ func TestParserAllocs(t *testing.T) {
 			if allocs != 0 {
 				t.Errorf("%s split at %d: %v allocations", name, split, allocs)
 			}
+		}
+	}
+}
+
+// A wrong length or line end is an error on both paths, also in a command that repeats the name of the one before.
+func TestWrongLength(t *testing.T) {
+	const good = "*2\r\n$4\r\nECHO\r\n$1\r\na\r\n"
+	long := strings.Repeat("x", 100)
+	for _, bad := range []string{
+		"*2\r\n$4\r\nECHO\r\n$10\r\nMalmö city\r\n", "*2\r\n$4\r\nECHO\r\n$2\r\na\r\n", "*2\r\n$4\r\nECHO\r\n$0\r\na\r\n",
+		"*2\r\n$4\r\nECHO\r\n$1\r\na\rx", "*2\r\n$4\r\nECHO\r\n$1\r\nax\n", "*2\r\n$4\r\nECHOxx$1\r\na\r\n",
+		"*2\rx$4\r\nECHO\r\n$1\r\na\r\n", "*2\r\n$4\r\nECHO\r\n$1\rxa\r\n", "*2\r\n$4\r\nECHO\r\n$10\rx0123456789\r\n",
+		"*2\r\n$4\r\nECHO\r\n$100\rx" + long + "\r\n", "*2\r\n$4\r\nECHO\r\n$100\r\n" + long + "x\r\n",
+	} {
+		lim := DefaultLimits()
+		if n, _ := ParseBatch(make([]ParsedCommand, 4), make([][]byte, 0, 16), []byte(good+bad+good), &lim); n != 1 {
+			t.Errorf("%q: the batch has %d commands, want only the one before it", bad, n)
+		}
+		_, _, ok, err := new(Parser).Next(nil, []byte(bad+good), &lim, true)
+		if ok || err == nil || err.Error() != "Protocol error: invalid CRLF in request" {
+			t.Errorf("%q: got %v, %v", bad, ok, err)
 		}
 	}
 }

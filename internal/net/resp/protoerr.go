@@ -1,6 +1,10 @@
 package resp
 
-import "fmt"
+import (
+	"fmt"
+
+	"vermilion/internal/base/textfile"
+)
 
 // ProtocolError reports a malformed request. The following bytes cannot be interpreted, so the connection must be
 // closed.
@@ -14,12 +18,12 @@ func (e *ProtocolError) Error() string { return e.Text }
 
 var (
 	errBigInline        = protocolError("too big inline request", "too big inline request")
-	errQuotes           = protocolError("unbalanced quotes in request", "unbalanced quotes in inline request")
 	errBigMultibulkLine = protocolError("too big mbulk count string", "too big mbulk count string")
 	errMultibulkLen     = protocolError("invalid multibulk length", "invalid mbulk count")
 	errMultibulkUnauth  = protocolError("unauthenticated multibulk length", "unauth mbulk count")
 	errBigBulkLine      = protocolError("too big bulk count string", "too big bulk count string")
 	errBulkLen          = protocolError("invalid bulk length", "invalid bulk length")
+	errCRLF             = protocolError("invalid CRLF in request", "invalid CRLF in request")
 	errBulkUnauth       = protocolError("unauthenticated bulk length", "unauth bulk length")
 )
 
@@ -35,4 +39,9 @@ func expectedBulk(c byte) *ProtocolError {
 	}
 	text := fmt.Sprintf("expected '$', got '%s'", []byte{c})
 	return protocolError(text, "expected $ but got something else")
+}
+
+// unbalancedQuotes returns the error for an inline command that cannot be split into words.
+func unbalancedQuotes(line []byte) *ProtocolError {
+	return protocolError("unbalanced quotes in request"+textfile.Hint(line), "unbalanced quotes in inline request")
 }
