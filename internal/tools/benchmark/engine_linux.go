@@ -206,14 +206,13 @@ type conn struct {
 	slotsVersion uint64 // the slot map version that gen was built for
 
 	setup      []byte // encoded setup commands, such as AUTH and SELECT, sent before the first batch
-	setupCount int    // number of setup commands not yet sent
+	setupCount int    // number of setup commands; 0 once all have succeeded
 
 	replies        replyCounter
 	out            []byte // bytes not yet written
 	start          int64  // when the batch was sent, or was due, as a value of load.now
 	latency        int64  // nanoseconds until the first reply byte; -1 until it arrives
-	pending        int    // outstanding replies, including replies to setup commands
-	setupPending   int    // outstanding replies to setup commands
+	pending        int    // outstanding replies, to the setup commands or the batch
 	connected      bool
 	wantWrite      bool // EPOLLOUT is enabled
 	finished       bool // the connection has no more batches to send
@@ -297,15 +296,14 @@ func (c *conn) send() error {
 	if c.needsReconnect {
 		return c.reopen()
 	}
+	if c.setupCount > 0 {
+		c.out, c.pending = c.setup, c.setupCount
+		return c.flush()
+	}
 	l := c.loop.load
 	c.gen = l.cluster.refresh(c.gen, c.node, &c.slotsVersion)
 	c.out = c.gen.next(c.loop.rng)
 	c.pending, c.latency = l.src.batch(), -1
-	if c.setupCount > 0 {
-		c.out = append(c.setup[:len(c.setup):len(c.setup)], c.out...)
-		c.setupPending, c.pending = c.setupCount, c.pending+c.setupCount
-		c.setupCount = 0
-	}
 	if l.interval == 0 || l.opt.rateIsLimit {
 		c.start = l.now()
 	}
@@ -407,10 +405,13 @@ func (c *conn) consume(b []byte) error {
 	if n > c.pending {
 		return errExtraReply
 	}
-	c.setupPending = max(0, c.setupPending-n)
 	c.pending -= n
 	if c.pending > 0 || n == 0 {
 		return nil
+	}
+	if c.setupCount > 0 {
+		c.setupCount = 0
+		return c.send()
 	}
 	c.loop.record(c.latency, l.now(), c.gen.commandIndexes)
 	c.needsReconnect = l.opt.keepAlive == 0

@@ -136,17 +136,29 @@ func (s *netConn) reopen() error {
 	return nil
 }
 
+// setUp sends the setup commands and waits for their replies.
+func (s *netConn) setUp() error {
+	setup, commands := s.worker.load.opt.setupCommands()
+	if commands == 0 {
+		return nil
+	}
+	if _, err := s.nc.Write(setup); err != nil {
+		return message("Error writing to the server: " + logfile.Strerror(err))
+	}
+	return s.await(commands, nil)
+}
+
 // batch sends one batch and waits for its replies. Latency is measured from start, or from now if start is 0.
 func (s *netConn) batch(start int64) error {
 	l := s.worker.load
+	if !s.setupSent {
+		s.setupSent = true
+		if err := s.setUp(); err != nil {
+			return err
+		}
+	}
 	s.gen = l.cluster.refresh(s.gen, s.node, &s.slotsVersion)
 	out, pending := s.gen.next(s.rng), l.src.batch()
-	if !s.setupSent {
-		setup, commands := l.opt.setupCommands()
-		out = append(setup, out...)
-		pending += commands
-		s.setupSent = true
-	}
 	if start == 0 {
 		start = l.now()
 	}

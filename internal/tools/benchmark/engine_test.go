@@ -153,6 +153,21 @@ func TestPrefixIsSentOncePerConnection(t *testing.T) {
 }
 
 // TestLargeBatches sends more than the kernel can buffer to a server that replies before reading the whole batch.
+func TestFailedSetupSendsNoRequest(t *testing.T) {
+	engines(t, func(t *testing.T, portable bool) {
+		for _, flags := range []string{"--dbnum 16", "--dbnum 16 -u redis://localhost", "-3", "--user app"} {
+			s := serve(t, func(_ int, line []string, out *resp.Writer) bool {
+				out.Error("ERR no " + line[0])
+				return true
+			})
+			status, _, bad := invoke(portable, strings.Fields("-n 5 -c 1 -s "+s.socket+" "+flags+" FLUSHDB")...)
+			if status != 1 || !strings.Contains(bad, "ERR no") || s.count("FLUSHDB") != 0 {
+				t.Errorf("%s: status %d, %q, and %d requests", flags, status, bad, s.count("FLUSHDB"))
+			}
+		}
+	})
+}
+
 func TestLargeBatches(t *testing.T) {
 	engines(t, func(t *testing.T, portable bool) {
 		s := serve(t, func(_ int, line []string, out *resp.Writer) bool { out.BulkString(line[1]); return true })

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/textfile"
+	"vermilion/internal/tools/remote"
 )
 
 const (
@@ -125,7 +126,7 @@ var flags = map[string]flag{
 	"--version": boolean(func(o *options) *bool { return &o.showVersion }),
 	"-v":        boolean(func(o *options) *bool { return &o.showVersion }),
 
-	"-h":     text(func(o *options) *string { return &o.host }),
+	"-h":     {parse: func(o *options, v string) error { o.host = remote.Unbracket(v); return nil }},
 	"-p":     integer(1, 65535, func(o *options, n int64) { o.port = int(n) }),
 	"-s":     text(func(o *options) *string { return &o.socket }),
 	"--user": text(func(o *options) *string { return &o.user }),
@@ -287,6 +288,7 @@ func (o *options) check() error {
 	if len(o.command) > 0 && o.tests != "" {
 		o.warn("Option -t is ignored.")
 	}
+	o.auth = o.auth || o.user != "" // a user without a password must log in too
 	o.keys = o.keys.withSpace(uint64(o.keySpace))
 	return nil
 }

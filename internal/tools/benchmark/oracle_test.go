@@ -108,7 +108,6 @@ var invocations = []string{
 	"-n 10 -c 1 -e -q -l -t foo DEBUG SLEEP 0 0 0",
 	"-n 5 -c 1 -q NOSUCH x",
 	"-n 5 -c 1 -q GET",
-	"-n 5 -c 1 --dbnum 99 -q PING",
 }
 
 // TestSameRequests compares the requests that the server receives from both programs, and its command statistics.

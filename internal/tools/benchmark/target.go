@@ -113,7 +113,8 @@ func nodeError(e endpoint, v resp.Value) error {
 
 func (o *options) authCommand() []string { return remote.AuthCommand(o.user != "", o.user, o.password) }
 
-// setupCommands returns the encoded setup commands that each connection sends first, and their number.
+// setupCommands returns the encoded setup commands that each connection sends first, and their number. It must await
+// their replies, or after a failure its first batch would run as another user, or in another database.
 func (o *options) setupCommands() (b []byte, commands int) {
 	add := func(args ...string) {
 		b = resp.AppendCommand(b, args...)
@@ -125,7 +126,7 @@ func (o *options) setupCommands() (b []byte, commands int) {
 	if o.tracking {
 		add("CLIENT", "TRACKING", "on")
 	}
-	if o.db != 0 && !o.cluster {
+	if o.db != 0 {
 		add("SELECT", strconv.Itoa(o.db))
 	}
 	if o.resp3 {

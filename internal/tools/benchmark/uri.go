@@ -1,15 +1,13 @@
 package benchmark
 
 import (
-	"fmt"
-	"strconv"
 	"strings"
 
 	"vermilion/internal/tools/remote"
 )
 
-// parseURI sets the connection options from redis://[[user:]password@][host][:port][/db], or rediss:// for TLS. As in
-// redis-benchmark, a missing user, password, host or port leaves the option unchanged.
+// parseURI sets the connection options from redis://[[user:]password@][host][:port][/db], or rediss:// for TLS. A
+// missing part leaves the option unchanged.
 func (o *options) parseURI(text string) error {
 	uri, err := remote.ParseURI(text, remote.FirstAt)
 	if err != nil {
@@ -22,7 +20,6 @@ func (o *options) parseURI(text string) error {
 	default:
 		return message(remote.ErrScheme.Error())
 	}
-	o.db = 0
 	user, password, err := uri.Credentials()
 	if err != nil {
 		return message(err.Error())
@@ -33,24 +30,8 @@ func (o *options) parseURI(text string) error {
 	if uri.HasPassword {
 		o.password, o.auth = password, true
 	}
-	address, db := uri.Address, uri.Path
-	if address != "" {
-		host, port, given := strings.Cut(address, ":")
-		o.host = host
-		if given {
-			n, err := strconv.Atoi(port)
-			if err != nil || n < 1 || n > 65535 {
-				return fmt.Errorf("invalid port %q", port)
-			}
-			o.port = n
-		}
-	}
-	if db != "" {
-		n, err := strconv.Atoi(db)
-		if err != nil || n < 0 {
-			return fmt.Errorf("the database %q is not a number", db)
-		}
-		o.db = n
+	if err := uri.Apply(&o.host, &o.port, &o.db); err != nil {
+		return message(err.Error())
 	}
 	return nil
 }

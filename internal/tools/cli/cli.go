@@ -34,6 +34,7 @@ type CLI struct {
 	// humanReadable is set if standard output is a terminal or $FAKETTY is set. It selects the default output format.
 	humanReadable bool
 	atTerminal    bool // standard input and output are terminals
+	inIsTerminal  bool
 
 	conn        *conn // nil while disconnected
 	host        string
@@ -92,7 +93,8 @@ func Main(args []string) int {
 	c := &CLI{stdin: os.Stdin, in: bufio.NewReader(os.Stdin), hints: true}
 	c.out, c.stderr = bufio.NewWriter(c.bar.Wrap(os.Stdout)), c.bar.Wrap(os.Stderr)
 	tty := term.IsTerminal(int(os.Stdout.Fd()))
-	c.atTerminal = tty && term.IsTerminal(int(os.Stdin.Fd()))
+	c.inIsTerminal = term.IsTerminal(int(os.Stdin.Fd()))
+	c.atTerminal = tty && c.inIsTerminal
 	err := c.run(args, tty || os.Getenv("FAKETTY") != "")
 	c.bar.End()
 	if flushErr := c.out.Flush(); flushErr != nil && err == nil {

@@ -27,13 +27,8 @@ func TestNumbers(t *testing.T) {
 			t.Errorf("atoi(%q) = %d, want %d", text, got, want)
 		}
 	}
-	for text, want := range map[string]float64{"": 0, "0.5": 0.5, " 2.5s": 2.5, "-1e2x": -100, "x": 0, ".5": 0.5} {
-		if got := atof(text); got != want {
-			t.Errorf("atof(%q) = %v, want %v", text, got, want)
-		}
-	}
-	if micros(math.Inf(1)) != math.MaxInt64 || micros(math.NaN()) != 0 || micros(-1) != -1e6 {
-		t.Error("micros is wrong for infinity, NaN or -1")
+	if micros(math.Inf(1)) != math.MaxInt64 || micros(-1) != -1e6 {
+		t.Error("micros is wrong for infinity or -1")
 	}
 	rapid.Check(t, func(t *rapid.T) {
 		n, tail := rapid.Int64().Draw(t, "n"), rapid.StringMatching(`([^0-9].*)?`).Draw(t, "tail")

@@ -3,9 +3,12 @@ package cli
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
+	"vermilion/internal/base/textfile"
+	"vermilion/internal/tools/remote"
 	"vermilion/internal/tools/shell"
 )
 
@@ -20,9 +23,12 @@ func (c *CLI) execute(args []string, repeat int64) error {
 		if c.reissue || c.conn == nil || c.conn.err != nil {
 			err := c.connect(forceReconnect)
 			c.reissue = false
-			if err != nil {
+			if err != nil && !c.isRefused() {
 				return err
 			}
+		}
+		if c.isRefused() && !(c.interactive && isLogin(args)) {
+			return c.refuse()
 		}
 		if c.asking {
 			c.asking = false
@@ -42,6 +48,27 @@ func (c *CLI) execute(args []string, repeat int64) error {
 		}
 	}
 }
+
+// isLogin reports whether a command authenticates.
+func isLogin(args []string) bool {
+	return strings.EqualFold(args[0], "auth") ||
+		(strings.EqualFold(args[0], "hello") && slices.ContainsFunc(args, func(arg string) bool {
+			return strings.EqualFold(arg, "auth")
+		}))
+}
+
+// refuse returns the error for a command on a connection whose setup has failed. The command would run as another user,
+// or in another database.
+func (c *CLI) refuse() error {
+	if !c.isTyped() {
+		return &exitError{status: 1}
+	}
+	fmt.Fprint(c.stderr, "The command was not sent, because the connection is not set up. Log in with AUTH, or quit.\n")
+	return errConnLost
+}
+
+// isTyped reports whether a person types the commands, and so sees each error before the next command.
+func (c *CLI) isTyped() bool { return c.interactive && c.inIsTerminal }
 
 func (c *CLI) printConnError() {
 	if c.conn != nil && c.conn.err != nil {
@@ -75,6 +102,7 @@ func (c *CLI) send(args []string, repeat int64) error {
 			return err
 		}
 		c.trackState(name, args)
+		c.explainError(args)
 		if c.conn == nil || c.reissue {
 			return nil
 		}
@@ -83,6 +111,16 @@ func (c *CLI) send(args []string, repeat int64) error {
 		}
 	}
 	return nil
+}
+
+// explainError names a pasted character in a command that has failed, unless the server has.
+func (c *CLI) explainError(args []string) {
+	if !c.lastReply.IsError() || c.reissue {
+		return
+	}
+	if hint := textfile.Hint(strings.Join(args, " ")); hint != "" && !strings.Contains(c.lastReply.Str, hint) {
+		fmt.Fprintln(c.stderr, hint[1:])
+	}
 }
 
 // trackState updates the client's view of the connection state (database, transaction, subscription) after a reply.
@@ -94,10 +132,9 @@ func (c *CLI) trackState(name string, args []string) {
 	case name == "select" && len(args) == 2 && !failed:
 		c.db = atoi(args[1])
 		c.requestedDB = c.db
-	case name == "auth" && (len(args) == 2 || len(args) == 3):
-		// SELECT of the initial database may have failed for lack of authentication, so retry it.
-		if c.selectDB() != nil {
-			return // selectDB has printed the error
+	case !c.conn.isSetUp && !failed: // a login, for lack of which the setup may have failed
+		if c.finishSetup() != nil {
+			return // the error has been printed
 		}
 	case name == "multi" && len(args) == 1 && !failed:
 		c.inMulti, c.multiDB = true, c.db
@@ -140,7 +177,7 @@ func (c *CLI) readReply(verbatim bool) error {
 	switch {
 	case c.opt.FollowRedirect && v.IsError() && c.handleRedirect(v.Str):
 		return nil
-	case c.opt.ExitOnError && !c.interactive && v.IsError():
+	case c.opt.ExitOnError && !c.isTyped() && v.IsError():
 		return fail("%s\n", v.Str)
 	}
 	for _, block := range long.full {
@@ -189,10 +226,10 @@ func (c *CLI) handleRedirect(text string) bool {
 		return false
 	}
 	if host := address[:colon]; host != "" { // an empty host means the current host
-		c.host = host
+		c.host = remote.Unbracket(host)
 	}
 	c.port = atoi(address[colon+1:])
-	if c.interactive {
+	if c.interactive && !c.output.isJSON() {
 		fmt.Fprintf(c.out, "-> Redirected to slot [%d] located at %s:%d\n", atoi(slot), c.host, c.port)
 	}
 	c.reissue, c.asking = true, kind == "ASK"

@@ -20,6 +20,8 @@ import (
 type conn struct {
 	*remote.Conn
 	err error // the *connError that broke the connection, or nil
+	// isSetUp is set once the connection has the user, the database and the protocol that the options ask for.
+	isSetUp bool
 
 	// push handles RESP3 push messages. If it is nil, push messages are returned like ordinary replies.
 	push func(resp.Value)
@@ -178,23 +180,40 @@ const (
 )
 
 // connect ensures that there is an authenticated connection with the requested database and protocol. On failure it
-// prints the cause and returns errConnLost. If the server rejects AUTH, SELECT or HELLO, the connection stays open, so
-// that the user sees the server's own error on the next command.
+// prints the cause and returns errConnLost. If the server rejects AUTH, SELECT or HELLO, the connection stays open, but
+// takes no command other than a login; see execute.
 func (c *CLI) connect(flags connectFlags) error {
 	if c.conn == nil || flags&forceReconnect != 0 {
 		c.disconnect()
 		if err := c.open(flags&quietConnect != 0); err != nil {
 			return err
 		}
-		for _, step := range []func() error{c.authenticate, c.selectDB, c.switchProtocol, c.setName} {
-			if err := step(); err != nil {
-				return err
-			}
+		if err := c.authenticate(); err != nil {
+			return err
 		}
+		return c.finishSetup()
+	}
+	if !c.conn.isSetUp {
+		return errConnLost
 	}
 	c.installPushHandler()
 	return nil
 }
+
+// finishSetup performs the steps of connect that follow the login.
+func (c *CLI) finishSetup() error {
+	for _, step := range []func() error{c.selectDB, c.switchProtocol, c.setName} {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	c.conn.isSetUp = true
+	c.installPushHandler()
+	return nil
+}
+
+// isRefused reports whether the server has rejected a step of connect.
+func (c *CLI) isRefused() bool { return c.conn != nil && c.conn.err == nil && !c.conn.isSetUp }
 
 // disconnect closes the connection and resets the per-connection state.
 func (c *CLI) disconnect() {
@@ -246,7 +265,7 @@ func (c *CLI) sendSetup(name string, args ...string) error {
 }
 
 func (c *CLI) authenticate() error {
-	if !c.opt.HasPass {
+	if c.opt.User == "" && c.opt.Pass == "" { // as with -a "$PASSWORD" where there is none
 		return nil
 	}
 	return c.sendSetup("AUTH", remote.AuthCommand(c.opt.HasUser, c.opt.User, c.opt.Pass)...)

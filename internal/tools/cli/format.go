@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"fmt"
 	"os"
 	"strconv"
@@ -22,14 +21,14 @@ func (c *CLI) format(v resp.Value, verbatim bool) []byte {
 	// that switch must apply only to later replies.
 	output := c.output
 	switch {
+	case output.isJSON():
+		return append(appendJSON(nil, &v, output == QuotedJSON), '\n')
 	case verbatim:
 		return raw.append(nil, &v)
 	case output == Raw:
 		return append(raw.append(nil, &v), c.opt.ReplyDelimiter...)
 	case output == CSV:
 		return append(appendCSV(nil, &v), '\n')
-	case output == JSON || output == QuotedJSON:
-		return append(appendJSON(nil, &v, output == QuotedJSON), '\n')
 	}
 	if c.document {
 		if text, ok := shell.AppendDocument(nil, &v); ok {
@@ -151,6 +150,3 @@ func appendInvalidation(dst []byte, v resp.Value) []byte {
 	}
 	return append(dst, '\n')
 }
-
-// escapeBackslashes doubles each backslash.
-func escapeBackslashes(b []byte) []byte { return bytes.ReplaceAll(b, []byte(`\`), []byte(`\\`)) }

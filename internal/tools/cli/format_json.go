@@ -1,25 +1,26 @@
 package cli
 
 import (
+	"encoding/base64"
+	"encoding/json"
 	"fmt"
-	"slices"
 	"strconv"
+	"unicode/utf8"
 
 	"vermilion/internal/base/words"
 	"vermilion/internal/net/resp"
 )
 
-// appendJSON appends a reply as JSON. An error reply becomes error:"text", which is deliberately invalid JSON so that
-// it cannot be mistaken for a value.
+// appendJSON appends a reply as JSON. An error becomes {"error":"text"}, and a number that JSON lacks a string.
 //
-// Bytes above 127 are normally copied unchanged. If quoted is set, they are escaped. For example, the byte 0xff is
-// written as \\xff, which a JSON parser decodes to the four characters \xff.
+// A string that is not UTF-8 becomes {"base64":"..."}. If quoted is set, all bytes above 127 are escaped instead. For
+// example, the byte 0xff is written as \\xff, which a JSON parser decodes to the four characters \xff.
 func appendJSON(dst []byte, v *resp.Value, quoted bool) []byte {
 	switch {
 	case v.Null:
 		return append(dst, "null"...)
 	case v.IsError():
-		return appendJSONString(append(dst, "error:"...), v.Str, quoted)
+		return append(appendJSONString(append(dst, `{"error":`...), v.Str, quoted), '}')
 	}
 	switch v.Type {
 	case resp.TypeInt:
@@ -27,7 +28,9 @@ func appendJSON(dst []byte, v *resp.Value, quoted bool) []byte {
 	case resp.TypeBool:
 		return strconv.AppendBool(dst, v.Int != 0)
 	case resp.TypeDouble, resp.TypeBigNumber:
-		return append(dst, v.Str...)
+		if json.Valid([]byte(v.Str)) {
+			return append(dst, v.Str...)
+		}
 	case resp.TypeArray, resp.TypeSet, resp.TypePush:
 		dst = append(dst, '[')
 		for i := range v.Elems {
@@ -51,19 +54,23 @@ func appendJSON(dst []byte, v *resp.Value, quoted bool) []byte {
 	return appendJSONString(dst, v.Str, quoted)
 }
 
-// appendJSONKey appends a map key, adding quotes if the key is not a string.
+// appendJSONKey appends a map key. A key that is not a JSON string becomes a string with its JSON text.
 func appendJSONKey(dst []byte, key *resp.Value, quoted bool) []byte {
 	start := len(dst)
 	dst = appendJSON(dst, key, quoted)
-	if dst[start] == '"' || key.IsError() {
+	if dst[start] == '"' {
 		return dst
 	}
-	return append(slices.Insert(dst, start, '"'), '"')
+	return appendJSONString(dst[:start], string(dst[start:]), false)
 }
 
 func appendJSONString(dst []byte, s string, quoted bool) []byte {
 	if quoted {
-		return append(dst, escapeBackslashes(words.AppendQuoted(nil, s))...)
+		text := words.AppendQuoted(nil, s)
+		s = string(text[1 : len(text)-1])
+	}
+	if !utf8.ValidString(s) {
+		return append(base64.StdEncoding.AppendEncode(append(dst, `{"base64":"`...), []byte(s)), `"}`...)
 	}
 	dst = append(dst, '"')
 	for i := range len(s) {

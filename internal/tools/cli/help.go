@@ -51,7 +51,7 @@ func (c *CLI) helpTable() shell.Help {
 
 // query sends a command on behalf of tab completion. It fails inside MULTI, where the command would be queued.
 func (c *CLI) query(args ...string) (resp.Value, error) {
-	if c.conn == nil || c.inMulti {
+	if c.conn == nil || c.isRefused() || c.inMulti {
 		return resp.Value{}, errConnLost
 	}
 	return c.conn.do(args...)

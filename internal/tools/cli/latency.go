@@ -108,7 +108,9 @@ func (c *CLI) doReconnecting(args ...string) (string, error) {
 		if err := c.flush(); err != nil {
 			return "", err
 		}
-		_ = c.connect(forceReconnect | quietConnect) // if this fails, the next iteration tries again
+		if c.connect(forceReconnect|quietConnect) != nil { // the next iteration tries again
+			c.disconnect()
+		}
 		if c.conn == nil || tries > 1 {
 			time.Sleep(time.Second)
 		}

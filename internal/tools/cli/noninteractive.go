@@ -5,6 +5,7 @@ import (
 	"io"
 	"slices"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/base/words"
 )
 
@@ -14,7 +15,7 @@ func (c *CLI) noninteractive(args []string) error {
 		for i, arg := range args {
 			words, ok := words.Strings(arg)
 			if !ok || len(words) != 1 {
-				fmt.Fprint(c.out, "Invalid quoted string\n")
+				fmt.Fprintf(c.out, "Invalid quoted string%s\n", textfile.Hint(arg))
 				return &exitError{status: 1}
 			}
 			args[i] = string(words[0])

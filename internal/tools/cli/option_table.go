@@ -1,12 +1,14 @@
 package cli
 
 import (
+	"math"
 	"strconv"
 	"strings"
 	"time"
 
 	"vermilion/internal/base/textfile"
 	"vermilion/internal/base/words"
+	"vermilion/internal/tools/remote"
 )
 
 // optionTable defines the options that take at most one argument.
@@ -14,8 +16,8 @@ var optionTable = map[string]option{
 	"--help": {false, func(*Options, string) error { return &usageRequest{0} }},
 
 	// Connection and authentication.
-	"-h":                {true, text(func(o *Options) *string { return &o.Host })},
-	"-p":                {true, number(func(o *Options) *int { return &o.Port })},
+	"-h":                {true, func(o *Options, arg string) error { o.Host = remote.Unbracket(arg); return nil }},
+	"-p":                {true, setPort},
 	"-t":                {true, setTimeout},
 	"-4":                {false, flag(func(o *Options) *bool { return &o.Dial.IPv4 })},
 	"-6":                {false, flag(func(o *Options) *bool { return &o.Dial.IPv6 })},
@@ -46,8 +48,8 @@ var optionTable = map[string]option{
 	"-2": {false, flag(func(o *Options) *bool { return &o.RESP2 })},
 	"-3": {set: func(o *Options, _ string) error { o.RESP3 = 1; return nil }},
 	"-c": {false, flag(func(o *Options) *bool { return &o.FollowRedirect })},
-	"-r": {true, func(o *Options, arg string) error { o.Repeat, _, _ = scanInt(arg); return nil }},
-	"-i": {true, func(o *Options, arg string) error { o.IntervalUs = micros(atof(arg)); return nil }},
+	"-r": {true, func(o *Options, arg string) error { return parseInt(&o.Repeat, arg, math.MinInt64, math.MaxInt64) }},
+	"-i": {true, setInterval},
 	"-x": {false, flag(func(o *Options) *bool { return &o.StdinLast })},
 	"-X": {true, func(o *Options, arg string) error { o.StdinTag, o.HasTag = arg, true; return nil }},
 	"-e": {false, flag(func(o *Options) *bool { return &o.ExitOnError })},
@@ -73,12 +75,11 @@ var optionTable = map[string]option{
 	"--latency-dist":    {false, flag(func(o *Options) *bool { return &o.LatencyDist })},
 	"--lru-test": {true, func(o *Options, arg string) error {
 		o.LRUTest = true
-		o.LRUKeys, _, _ = scanInt(arg)
-		return nil
+		return parseInt(&o.LRUKeys, arg, math.MinInt64, math.MaxInt64)
 	}},
 	"--intrinsic-latency": {true, func(o *Options, arg string) error {
-		o.Intrinsic, o.IntrinsicSec = true, atoi(arg)
-		return nil
+		o.Intrinsic = true
+		return parseInt(&o.IntrinsicSec, arg, 0, math.MaxInt32)
 	}},
 	"--replica":         {false, flag(func(o *Options) *bool { return &o.Replica })},
 	"--slave":           {false, flag(func(o *Options) *bool { return &o.Replica })},
@@ -98,8 +99,8 @@ var optionTable = map[string]option{
 	"--count":   {true, number(func(o *Options) *int { return &o.Count })},
 	"--hotkeys": {false, flag(func(o *Options) *bool { return &o.HotKeys })},
 	"--hotkeys-count": {true, func(o *Options, arg string) error {
-		o.HotKeys, o.HotKeysCount = true, atoi(arg)
-		return nil
+		o.HotKeys = true
+		return parseInt(&o.HotKeysCount, arg, math.MinInt32, math.MaxInt32)
 	}},
 	"--stat":           {false, flag(func(o *Options) *bool { return &o.Stat })},
 	"--scan":           {false, flag(func(o *Options) *bool { return &o.Scan })},
@@ -130,8 +131,7 @@ var optionTable = map[string]option{
 	"--cluster-timeout":       {true, number(func(o *Options) *int { return &o.Cluster.TimeoutMs })},
 	"--cluster-pipeline":      {true, number(func(o *Options) *int { return &o.Cluster.Pipeline })},
 	"--cluster-threshold": {true, func(o *Options, arg string) error {
-		o.Cluster.Threshold = atof(arg)
-		return nil
+		return parseFloat(&o.Cluster.Threshold, arg)
 	}},
 	"--cluster-yes":                    {false, flag(func(o *Options) *bool { return &o.Cluster.Yes })},
 	"--cluster-simulate":               {false, flag(func(o *Options) *bool { return &o.Cluster.Simulate })},
@@ -167,7 +167,7 @@ func text(field func(*Options) *string) func(*Options, string) error {
 }
 
 func number(field func(*Options) *int) func(*Options, string) error {
-	return func(o *Options, arg string) error { *field(o) = atoi(arg); return nil }
+	return func(o *Options, arg string) error { return parseInt(field(o), arg, math.MinInt32, math.MaxInt32) }
 }
 
 // file returns the setter of an option that takes a file name, such as --rdb. It rejects an empty name, because an
@@ -214,6 +214,15 @@ func unsigned(name string, field func(*Options) *uint64) func(*Options, string) 
 	}
 }
 
+func setPort(o *Options, arg string) error { return parseInt(&o.Port, arg, 0, math.MaxUint16) }
+
+func setInterval(o *Options, arg string) error {
+	var seconds float64
+	err := parseFloat(&seconds, arg)
+	o.IntervalUs = micros(seconds)
+	return err
+}
+
 func setTimeout(o *Options, arg string) error {
 	seconds, err := strconv.ParseFloat(arg, 64)
 	if err != nil || !(seconds >= 0) {
@@ -252,7 +261,7 @@ func setPassFromFile(o *Options, path string) error {
 func setQuotedPattern(o *Options, arg string) error {
 	words, ok := words.Strings(arg)
 	if !ok || len(words) != 1 {
-		return fail("Invalid quoted string specified for --quoted-pattern.\n")
+		return fail("Invalid quoted string specified for --quoted-pattern%s.\n", textfile.Hint(arg))
 	}
 	o.Pattern, o.HasPattern = string(words[0]), true
 	return nil

@@ -7,6 +7,7 @@ import (
 	"os"
 	"strings"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/tools/clustermanager"
 )
 
@@ -18,9 +19,11 @@ const (
 	Standard   Output = iota // human-readable, with numbering, quotes and types
 	Raw                      // unmodified bytes, with a delimiter between elements
 	CSV                      // one line, elements separated by commas
-	JSON                     // bytes above 127 are not escaped
+	JSON                     // text in UTF-8 is not escaped
 	QuotedJSON               // everything except printable ASCII is escaped
 )
+
+func (o Output) isJSON() bool { return o == JSON || o == QuotedJSON }
 
 // Options holds the settings from the command line and the environment.
 type Options struct {
@@ -124,11 +127,13 @@ func parseOptions(args []string, humanReadable bool, stderr io.Writer) (o Option
 			i += consumed
 		case known && opt.needsArg && i < len(args)-1:
 			i++
-			err = opt.set(&o, args[i])
+			if err = opt.set(&o, args[i]); errors.Is(err, errNumber) {
+				err = fail("Invalid number %q after '%s'%s\n", args[i], name, textfile.Hint(args[i]))
+			}
 		case known && !opt.needsArg:
 			err = opt.set(&o, "")
 		case strings.HasPrefix(name, "-"):
-			err = fail("Unrecognized option or bad number of args for: '%s'\n", name)
+			err = fail("Unrecognized option or bad number of args for: '%s'%s\n", name, textfile.Hint(name))
 		case o.Cluster.Command != "":
 			i += o.parseClusterArgs(args[i:]) - 1
 		default:

@@ -7,7 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
+	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -57,7 +60,8 @@ type pipe struct {
 func (p *pipe) sendInput() {
 	err := copyCommands(io.MultiWriter(p.cli.conn.Conn, counter{&p.bytesSent}), p.cli.textInput())
 	_, isMangled := errors.AsType[*textfile.LineError](err)
-	if _, isUnreadable := errors.AsType[*os.PathError](err); isMangled || isUnreadable { // await the earlier replies
+	_, isUnreadable := errors.AsType[*os.PathError](err)
+	if isMangled || isUnreadable || errors.Is(err, errBadCommand) { // await the earlier replies
 		p.inputErr, err = err, nil
 	}
 	// send this before writing ECHO, so that countReplies sees the end of input before the reply to ECHO
@@ -69,8 +73,8 @@ func (p *pipe) sendInput() {
 	}
 }
 
-// copyCommands copies inline commands, up to a line that is not text. From the first command in RESP on, it copies all
-// bytes, because their arguments may be binary.
+// copyCommands copies inline commands, up to a line that is not text. From the first command in RESP on, it does not
+// check for text, because their arguments may be binary.
 func copyCommands(server io.Writer, in *bufio.Reader) error {
 	out := bufio.NewWriter(server)
 	for number := 1; ; number++ {
@@ -83,8 +87,7 @@ func copyCommands(server io.Writer, in *bufio.Reader) error {
 			if err := out.Flush(); err != nil {
 				return err
 			}
-			_, err := io.Copy(server, in)
-			return err
+			return copyWholeCommands(server, in, number)
 		}
 		line, readErr := in.ReadString('\n')
 		err := readErr
@@ -97,6 +100,47 @@ func copyCommands(server io.Writer, in *bufio.Reader) error {
 		out.WriteString(line) // Flush returns the error
 		if readErr == io.EOF {
 			return out.Flush()
+		}
+	}
+}
+
+var errBadCommand = errors.New("is malformed")
+
+// copyWholeCommands copies commands up to one that is malformed or cut off, which it holds back: the server would take
+// what follows for the rest of it, and Redis does not check an argument's length. number is that of the first command.
+func copyWholeCommands(server io.Writer, in io.Reader, number int) error {
+	const readSize = 64 << 10
+	in = io.MultiReader(in, strings.NewReader("\r\n")) // the last command needs no line end
+	limits := resp.DefaultLimits()
+	limits.MaxBulkLen = math.MaxInt64 // the server has its own limit
+	var parser resp.Parser
+	var buf []byte
+	var args [][]byte
+	for {
+		buf = slices.Grow(buf, readSize)
+		size, readErr := in.Read(buf[len(buf):cap(buf)])
+		buf = buf[:len(buf)+size]
+		whole, ok, parseErr := 0, true, error(nil)
+		for ok {
+			args, size, ok, parseErr = parser.Next(args[:0], buf[whole:], &limits, true)
+			whole += size
+			number += min(1, len(args))
+		}
+		if whole > 0 {
+			if _, err := server.Write(buf[:whole]); err != nil {
+				return err
+			}
+			buf = append(buf[:0], buf[whole:]...)
+		}
+		switch {
+		case parseErr != nil:
+			return fmt.Errorf("command %d %w (%w)", number, errBadCommand, parseErr)
+		case readErr == io.EOF && len(buf) != 0:
+			return fmt.Errorf("command %d %w (it is cut off, or a length is too large)", number, errBadCommand)
+		case readErr == io.EOF:
+			return nil
+		case readErr != nil:
+			return readErr
 		}
 	}
 }

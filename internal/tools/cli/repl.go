@@ -5,14 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"strconv"
 	"strings"
 	"time"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/base/words"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/observe/redact"
+	"vermilion/internal/tools/remote"
 )
 
 // refreshPrompt rebuilds the prompt from the server address, the database, and the transaction and subscription state.
@@ -54,21 +57,31 @@ func (c *CLI) repl() error {
 	editor := c.newEditor()
 	defer editor.Close()
 	c.refreshPrompt()
+	result := errExitOK // what the end of the input or QUIT returns
 	for {
 		c.out.Flush()
 		line, err := editor.readLine(c.currentPrompt())
 		switch {
 		case err == io.EOF && c.pubsub && c.connect(forceReconnect) == nil:
 			continue // in subscribed mode, Ctrl-D does not exit; it drops the subscriptions by reconnecting
+		case err == io.EOF && c.isRefused() && !c.isTyped():
+			return c.refuse()
 		case err == io.EOF:
-			return errExitOK
+			return result
 		case err != nil:
 			return fail("Reading from standard input: %s\n", errText(err))
 		}
 		line = c.readContinuation(editor, line)
 		if line != "" {
-			if err := c.runLine(editor, line); err != nil && !errors.Is(err, errConnLost) {
+			switch err := c.runLine(editor, line); {
+			case errors.Is(err, errExitOK):
+				return result
+			case err != nil && !errors.Is(err, errConnLost):
 				return err
+			case err != nil && !c.isTyped():
+				if result = asExit(err); c.opt.ExitOnError {
+					return result
+				}
 			}
 		}
 		if err := c.readMessages(editor); err != nil {
@@ -92,17 +105,15 @@ func (c *CLI) runLine(editor Editor, line string) error {
 	line, shell := c.cutShell(line)
 	args, ok := c.split(line)
 	if !ok {
-		fmt.Fprint(c.out, "Invalid argument(s)\n")
 		editor.addHistory(line)
-		return nil
+		return c.rejectLine("Invalid argument(s)" + textfile.Hint(line))
 	}
 	if len(args) == 0 {
 		return nil
 	}
 	command, repeat, ok := cutRepeatCount(args)
 	if !ok {
-		fmt.Fprint(c.out, "Invalid redis-cli repeat command option value.\n")
-		return nil
+		return c.rejectLine("Invalid redis-cli repeat command option value.")
 	}
 	if !isSensitive(command) {
 		editor.addHistory(line + shell)
@@ -117,7 +128,10 @@ func (c *CLI) runLine(editor Editor, line string) error {
 	case word == "restart":
 		fmt.Fprint(c.out, "Use 'restart' only in Lua debugging mode.\n")
 	case word == "connect" && len(args) == 3:
-		c.host, c.port = args[1], atoi(args[2])
+		if parseInt(&c.port, args[2], 0, math.MaxUint16) != nil {
+			c.port = 0 // later commands must not reach the previous server
+		}
+		c.host = remote.Unbracket(args[1])
 		return c.connect(forceReconnect)
 	case word == "clear" && len(args) == 1:
 		fmt.Fprint(c.out, "\x1b[H\x1b[2J")
@@ -126,6 +140,19 @@ func (c *CLI) runLine(editor Editor, line string) error {
 			return nil
 		}
 		return c.withShellPipe(shell, func() error { return c.runTimed(command, repeat) })
+	}
+	return nil
+}
+
+// rejectLine reports a line that is no command, like an error reply.
+func (c *CLI) rejectLine(reason string) error {
+	if c.opt.ExitOnError && !c.isTyped() {
+		return fail("%s\n", reason)
+	}
+	if c.output.isJSON() {
+		fmt.Fprintln(c.stderr, reason)
+	} else {
+		fmt.Fprintln(c.out, reason)
 	}
 	return nil
 }
@@ -176,7 +203,7 @@ func isSensitive(args []string) bool {
 // setPreference runs a ":set" command. origin is the prefix for error messages.
 func (c *CLI) setPreference(args []string, origin string) {
 	if !strings.EqualFold(args[0], ":set") || len(args) < 2 {
-		fmt.Fprintf(c.out, "%sunknown redis-cli internal command '%s'\n", origin, args[0])
+		fmt.Fprintf(c.out, "%sunknown redis-cli internal command '%s'%s\n", origin, args[0], textfile.Hint(args[0]))
 		return
 	}
 	switch strings.ToLower(args[1]) {
@@ -189,6 +216,6 @@ func (c *CLI) setPreference(args []string, origin string) {
 	case "nowarnings":
 		c.noConfirm = true
 	default:
-		fmt.Fprintf(c.out, "%sunknown redis-cli preference '%s'\n", origin, args[1])
+		fmt.Fprintf(c.out, "%sunknown redis-cli preference '%s'%s\n", origin, args[1], textfile.Hint(args[1]))
 	}
 }

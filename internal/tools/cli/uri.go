@@ -33,19 +33,8 @@ func (o *Options) parseURI(text string) error {
 	if uri.HasPassword {
 		o.Pass, o.HasPass = password, password != ""
 	}
-	if uri.Address != "" {
-		host, port, hasPort := strings.Cut(uri.Address, ":")
-		if inside, found := strings.CutPrefix(uri.Address, "["); found {
-			host, port, _ = strings.Cut(inside, "]")
-			port, hasPort = strings.CutPrefix(port, ":")
-		}
-		o.Host = host
-		if hasPort {
-			o.Port = atoi(port)
-		}
-	}
-	if uri.Path != "" {
-		o.DB = atoi(uri.Path)
+	if err := uri.Apply(&o.Host, &o.Port, &o.DB); err != nil {
+		return fail("%v\n", err)
 	}
 	return nil
 }

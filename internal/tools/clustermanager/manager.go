@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"net"
 	"strconv"
 	"strings"
@@ -42,7 +43,7 @@ type Options struct {
 	// reshard, rebalance: do not use atomic slot migration, so that the run can be canceled after each slot
 	KeyByKey bool
 
-	FromUser, FromPass string // import: credentials of the source; no AUTH if FromPass is ""
+	FromUser, FromPass string // import: credentials of the source; no AUTH if both are ""
 	FromAskPass        bool
 
 	SearchOwners   bool // check, fix: search all masters for slots with several owners
@@ -73,7 +74,7 @@ type Manager struct {
 	// Terminal is set if Err is a terminal, where progress is updated in place.
 	Terminal bool
 
-	User, Pass string // credentials for all nodes; no AUTH if Pass is "", the default user if User is ""
+	User, Pass string // credentials for all nodes; no AUTH if both are "", the default user if User is ""
 
 	// Dial connects to a node.
 	Dial func(host string, port int) (Conn, error)
@@ -212,10 +213,10 @@ func parseAddress(args []string) (host string, port int, err error) {
 	if len(args) == 1 {
 		host, port, _, _ = remote.ParseNodeAddr(args[0])
 	} else {
-		host = args[0]
+		host = remote.Unbracket(args[0])
 		port, _ = strconv.Atoi(args[1])
 	}
-	if host == "" || port == 0 {
+	if host == "" || port < 1 || port > math.MaxUint16 {
 		return "", 0, stderrf("[ERR] Invalid arguments: the address of a node is host:port or host port, as in " +
 			"10.0.0.1:7000")
 	}

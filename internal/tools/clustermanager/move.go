@@ -227,7 +227,7 @@ func (m *Manager) whenClusterIsUp(fn func() error) (err error) {
 // migrateAuth returns the AUTH or AUTH2 arguments for MIGRATE.
 func (m *Manager) migrateAuth() []string {
 	switch {
-	case m.Pass == "":
+	case m.User == "" && m.Pass == "":
 		return nil
 	case m.User == "":
 		return []string{"AUTH", m.Pass}

@@ -97,7 +97,7 @@ func (m *Manager) connect(
 		return nil, stderrf("Could not connect to Redis at %s: %s", n.Addr(), err)
 	}
 	m.conns[n] = c
-	if pass != "" {
+	if user != "" || pass != "" {
 		_, err = m.do(n, remote.AuthCommand(user != "", user, pass)...)
 	}
 	return n, err

@@ -80,17 +80,17 @@ func AuthCommand(hasUser bool, user, password string) []string {
 	return []string{"AUTH", password}
 }
 
-// loginErrorCodes are the error codes that indicate a failed login. Other errors describe the state of the server and
-// must not keep a tool from connecting. Examples are BUSY (a script is running) and MISCONF (the last save failed).
+// loginErrorCodes are the error codes that indicate a missing login. Other errors describe the state of the server
+// and must not keep a tool from connecting. Examples are BUSY (a script is running) and MISCONF (the last save failed).
 var loginErrorCodes = []string{"NOAUTH", "WRONGPASS", "DENIED", "ERR"}
 
 // Login authenticates. Without a user and a password, it checks that the server needs none.
 func (c *Conn) Login(user, password string) error {
-	command := []string{"PING"}
 	if user != "" || password != "" {
-		command = AuthCommand(user != "", user, password)
+		_, err := c.Do(AuthCommand(user != "", user, password)...)
+		return err
 	}
-	_, err := c.Do(command...)
+	_, err := c.Do("PING")
 	if reply, ok := errors.AsType[ReplyError](err); ok && !reply.HasCode(loginErrorCodes...) {
 		return nil // logged in, but the server is busy or the user may not run PING
 	}

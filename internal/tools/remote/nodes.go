@@ -100,7 +100,8 @@ func (n *Node) parseSlots(text string) bool {
 	return err == nil && first <= last && last < crc.Slots
 }
 
-// ParseNodeAddr parses host:port, host:port@busPort or host:port@busPort,hostname. The host may be an IPv6 address.
+// ParseNodeAddr parses host:port, host:port@busPort or host:port@busPort,hostname. The host may be an IPv6 address,
+// with or without brackets.
 func ParseNodeAddr(text string) (host string, port, busPort int, ok bool) {
 	if at := strings.LastIndexByte(text, '@'); at >= 0 {
 		bus, _, _ := strings.Cut(text[at+1:], ",")
@@ -112,5 +113,5 @@ func ParseNodeAddr(text string) (host string, port, busPort int, ok bool) {
 		return "", 0, 0, false
 	}
 	port, _ = strconv.Atoi(text[colon+1:])
-	return text[:colon], port, busPort, true
+	return Unbracket(text[:colon]), port, busPort, true
 }

@@ -87,7 +87,10 @@ func Parse(text string) (*Server, error) {
 	}
 	for host := range strings.SplitSeq(uri.Address, ",") {
 		if _, _, err := net.SplitHostPort(host); err != nil {
-			host = net.JoinHostPort(strings.Trim(host, "[]"), defaultPort)
+			host = net.JoinHostPort(Unbracket(host), defaultPort)
+		}
+		if err := (URI{Address: host}).Apply(new(string), new(int), nil); err != nil {
+			return nil, err
 		}
 		s.Hosts = append(s.Hosts, host)
 	}

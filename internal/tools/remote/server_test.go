@@ -12,6 +12,8 @@ func TestParseErrors(t *testing.T) {
 		"/nowhere/redis.sock": "no such file", // not parsed as an empty host name
 		file:                  "is not a socket",
 		"redis://host/first":  "invalid database number",
+		"redis://host?db=3":   "Invalid host",
+		"host:6379x":          "Invalid port",
 		"sentinel://host":     "does not name a master",
 		"http://host":         "unknown scheme",
 	} {

@@ -1,7 +1,9 @@
 package remote
 
 import (
+	"cmp"
 	"errors"
+	"net"
 	"strconv"
 	"strings"
 )
@@ -13,8 +15,8 @@ var (
 	ErrIllegalEscape    = errors.New("Illegal character in URI encoding")
 )
 
-// URI holds the components of scheme://[[user:]password@][address][/path]. The components are not validated, because
-// the tools differ in the schemes, ports and database numbers that they accept.
+// URI holds the components of scheme://[[user:]password@][address][/path]. ParseURI does not validate them,
+// because the tools differ in the schemes and addresses that they accept.
 type URI struct {
 	Scheme      string // as written, not converted to lower case
 	Address     string // host[:port]; a comma-separated list in a sentinel:// URI
@@ -66,6 +68,43 @@ func (u URI) Credentials() (user, password string, err error) {
 	}
 	password, err = percentDecode(u.password)
 	return user, password, err
+}
+
+// Apply replaces host, port and db with those that the URI has. The error does not quote the URI, because what is
+// invalid may be the rest of a password.
+func (u URI) Apply(host *string, port, db *int) error {
+	name, portText, err := net.SplitHostPort(u.Address)
+	if err == nil {
+		n, err := strconv.ParseUint(portText, 10, 16)
+		if err != nil {
+			return errors.New("Invalid port in the URI" + uriForm)
+		}
+		*port = int(n)
+	} else {
+		name = Unbracket(u.Address)
+	}
+	if strings.ContainsAny(name, "?#@[]") || (strings.Contains(name, ":") && u.Address[0] != '[') {
+		return errors.New("Invalid host in the URI" + uriForm)
+	}
+	*host = cmp.Or(name, *host)
+	if u.Path != "" {
+		n, err := strconv.ParseUint(u.Path, 10, 31)
+		if err != nil {
+			return errors.New("Invalid database number in the URI" + uriForm)
+		}
+		*db = int(n)
+	}
+	return nil
+}
+
+const uriForm = ": the form is redis://[[user:]password@]host[:port][/db]"
+
+// Unbracket removes the brackets around an IPv6 address, if host has them.
+func Unbracket(host string) string {
+	if strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]") {
+		return host[1 : len(host)-1]
+	}
+	return host
 }
 
 // percentDecode replaces each %XX in s with the byte that it encodes.
