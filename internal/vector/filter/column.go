@@ -46,13 +46,6 @@ func numberCell(f float64) cell {
 	return bits | signBit
 }
 
-func cellNumber(c cell) float64 {
-	if c&signBit != 0 {
-		return math.Float64frombits(c &^ signBit)
-	}
-	return math.Float64frombits(^c)
-}
-
 var textSeed = maphash.MakeSeed()
 
 func textCell(b []byte) cell {
@@ -102,6 +95,10 @@ func (m *Matcher) cell(attributes, field []byte) cell {
 	if !ok {
 		return cellMissing
 	}
+	return cellOf(&v)
+}
+
+func cellOf(v *value) cell {
 	switch v.kind {
 	case number:
 		return numberCell(v.num)

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"strings"
 
-	"vermilion/internal/base/num"
+	"vermilion/internal/base/textfile"
 )
 
 // Program is a compiled expression. Any number of Matchers may use it concurrently.
@@ -57,6 +57,7 @@ const (
 	opEqual
 	opNotEqual
 	opIn
+	opNotIn // a token only; a Program has opIn and opNot
 	opAnd
 	opOr
 )
@@ -64,7 +65,8 @@ const (
 // precedence holds the precedence of each operator. Higher values bind more tightly.
 var precedence = [...]int{
 	opNot: 6, opPower: 5, opMultiply: 4, opDivide: 4, opModulo: 4, opPlus: 3, opMinus: 3,
-	opGreater: 2, opGreaterEqual: 2, opLess: 2, opLessEqual: 2, opEqual: 2, opNotEqual: 2, opIn: 2, opAnd: 1, opOr: 0,
+	opGreater: 2, opGreaterEqual: 2, opLess: 2, opLessEqual: 2, opEqual: 2, opNotEqual: 2, opIn: 2, opNotIn: 2,
+	opAnd: 1, opOr: 0,
 }
 
 // operators lists the spellings of the operators.
@@ -78,24 +80,21 @@ var operators = []struct {
 	{"||", opOr},
 }
 
-// operands returns the number of values that the operator pops from the stack.
-func (o op) operands() int {
-	if o == opNot {
-		return 1
-	}
-	return 2
-}
+// literals lists the words that are values.
+var literals = []struct {
+	word  string
+	value value
+}{{"null", value{kind: null}}, {"true", truth(true)}, {"false", truth(false)}}
 
 // SyntaxError reports an invalid expression. Near is the text from the position of the error onward.
 type SyntaxError struct{ Near string }
 
-func (e *SyntaxError) Error() string { return "syntax error in FILTER expression near: " + e.Near }
+func (e *SyntaxError) Error() string {
+	return "syntax error in FILTER expression near: " + e.Near + textfile.Hint(e.Near)
+}
 
-// Compile parses an expression, ignoring everything from the first zero byte. Any error is a *SyntaxError.
+// Compile parses an expression. Any error is a *SyntaxError.
 func Compile(text []byte) (*Program, error) {
-	if i := bytes.IndexByte(text, 0); i >= 0 {
-		text = text[:i]
-	}
 	s := scanner{text: bytes.Clone(text)}
 	steps, ok := s.tokenize()
 	if !ok {
@@ -111,52 +110,46 @@ func Compile(text []byte) (*Program, error) {
 }
 
 // toPostfix converts infix tokens to postfix order with Dijkstra's shunting-yard algorithm. It returns false if
-// parentheses are unbalanced or the number of operands is wrong.
+// parentheses are unbalanced, or operands and operators do not alternate.
 func toPostfix(in []step) (out []step, ok bool) {
 	var pending []op // operator stack
-	height := 0      // height of the evaluation stack
-	emit := func() bool {
-		o := pending[len(pending)-1]
-		pending = pending[:len(pending)-1]
-		if o == opOpen || height < o.operands() {
-			return false
-		}
-		height -= o.operands() - 1
-		out = append(out, step{op: o})
-		return true
-	}
-	for _, s := range in {
-		switch s.op {
-		case opValue, opField:
-			out = append(out, s)
-			height++
-		case opOpen:
-			pending = append(pending, opOpen)
-		case opClose:
-			for len(pending) != 0 && pending[len(pending)-1] != opOpen {
-				if !emit() {
-					return nil, false
-				}
+	// emit moves the operators that precede next to the output, up to an opening parenthesis.
+	emit := func(next op) {
+		for len(pending) != 0 && goesFirst(pending[len(pending)-1], next) {
+			o := pending[len(pending)-1]
+			pending = pending[:len(pending)-1]
+			if o == opNotIn {
+				out, o = append(out, step{op: opIn}), opNot
 			}
-			if len(pending) == 0 {
+			out = append(out, step{op: o})
+		}
+	}
+	wantsOperand := true
+	for i := 0; i < len(in); i++ {
+		o := in[i].op
+		if !wantsOperand && o == opNot && i+1 < len(in) && in[i+1].op == opIn {
+			o = opNotIn
+			i++
+		}
+		switch startsOperand := o <= opOpen || o == opNot; {
+		case startsOperand != wantsOperand:
+			return nil, false
+		case o <= opField:
+			out, wantsOperand = append(out, in[i]), false
+		case startsOperand:
+			pending = append(pending, o)
+		case o == opClose:
+			if emit(opClose); len(pending) == 0 {
 				return nil, false
 			}
 			pending = pending[:len(pending)-1]
 		default:
-			for len(pending) != 0 && goesFirst(pending[len(pending)-1], s.op) {
-				if !emit() {
-					return nil, false
-				}
-			}
-			pending = append(pending, s.op)
+			emit(o)
+			pending, wantsOperand = append(pending, o), true
 		}
 	}
-	for len(pending) != 0 {
-		if !emit() {
-			return nil, false
-		}
-	}
-	return out, height == 1
+	emit(opClose)
+	return out, !wantsOperand && len(pending) == 0
 }
 
 // goesFirst reports whether the first of two consecutive operators is applied before the second. Exponentiation is
@@ -219,7 +212,7 @@ func (s *scanner) tokenize() (steps []step, ok bool) {
 // next scans one token. If allowSign is true, a minus sign may start a number.
 func (s *scanner) next(allowSign bool) (next step, ok bool) {
 	switch c := s.peek(0); {
-	case isDigit(c) || (allowSign && c == '-' && isDigit(s.peek(1))), c == '"' || c == '\'':
+	case isDigit(c) || (allowSign && c == '-' && isDigit(s.peek(1))), c == '"' || c == '\'', s.literal() >= 0:
 		next.value, ok = s.scalar()
 	case c == '.' && inField(s.peek(1)):
 		s.at++
@@ -234,29 +227,44 @@ func (s *scanner) next(allowSign bool) (next step, ok bool) {
 	return next, ok
 }
 
-// scalar scans a number or a quoted string. Backslashes in a string are kept.
+// literal returns the index of the element of literals at the read position, or -1.
+func (s *scanner) literal() int {
+	for i, l := range literals {
+		if bytes.HasPrefix(s.text[s.at:], []byte(l.word)) && !isLetter(s.peek(len(l.word))) {
+			return i
+		}
+	}
+	return -1
+}
+
+// scalar scans a literal, a number or a quoted string.
 func (s *scanner) scalar() (v value, ok bool) {
+	if i := s.literal(); i >= 0 {
+		s.at += len(literals[i].word)
+		return literals[i].value, true
+	}
 	c := s.peek(0)
 	if c != '"' && c != '\'' {
 		from := s.at
 		if c == '-' {
 			s.at++
 		}
-		s.take(func(c byte) bool { return isDigit(c) || c == '.' || c == 'e' || c == 'E' })
+		s.take(func(c byte) bool {
+			return isDigit(c) || c == '.' || c|0x20 == 'e' || ((c == '-' || c == '+') && s.text[s.at-1]|0x20 == 'e')
+		})
 		const maxLen = 255
 		if s.at-from > maxLen {
 			s.at = from + maxLen
 			return v, false
 		}
-		v.num, ok = num.ParseFloat(s.text[from:s.at])
-		return v, ok
+		return parseNumber(s.text[from:s.at])
 	}
 	s.at++
 	for from := s.at; s.at < len(s.text); s.at++ {
 		switch s.text[s.at] {
 		case c:
 			s.at++
-			return value{kind: text, text: s.text[from : s.at-1]}, true
+			return value{kind: text, text: unescape(nil, s.text[from:s.at-1])}, true
 		case '\\':
 			if s.at+1 < len(s.text) {
 				s.at++
@@ -276,7 +284,7 @@ func (s *scanner) list() (v value, ok bool) {
 		case c == ']':
 			s.at++
 			return v, true
-		case !isDigit(c) && c != '-' && c != '"' && c != '\'':
+		case !isDigit(c) && c != '-' && c != '"' && c != '\'' && s.literal() < 0:
 			return v, false
 		}
 		e, ok := s.scalar()
@@ -295,18 +303,14 @@ func (s *scanner) list() (v value, ok bool) {
 	}
 }
 
-// operator scans the literal null or the longest matching operator.
+// operator scans the longest matching operator.
 func (s *scanner) operator() (next step, ok bool) {
 	from := s.at
-	// Limit the lookahead to one byte more than "null", which is longer than any operator. Otherwise input such as
-	// ((((... takes quadratic time.
-	for s.at <= from+len("null") && inOperator(s.peek(0)) {
+	const maxLookahead = 5 // otherwise input such as ((((... takes quadratic time
+	for s.at < from+maxLookahead && inOperator(s.peek(0)) {
 		s.at++
 	}
 	word := string(s.text[from:s.at])
-	if word == "null" {
-		return step{value: value{kind: null}}, true
-	}
 	maxLen := 0
 	for _, o := range operators {
 		if len(o.word) > maxLen && strings.HasPrefix(word, o.word) {

@@ -12,7 +12,7 @@ func TestFieldIsCopiedOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	m := p.Matcher()
-	if !m.Match([]byte(`{"a":[1,2],"b":[3]}`)) || len(m.lists) != 3 {
+	if !m.Match([]byte(`{"a":[1,2],"b":[3]}`)) || len(m.lists) != 5 {
 		t.Errorf("no match, or %d elements were copied", len(m.lists))
 	}
 	if m.Match([]byte(`{"a":[1],"b":[3]}`)) {

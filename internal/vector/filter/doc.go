@@ -14,6 +14,7 @@
 // missing or is an object, the element does not match, regardless of the rest of the expression: `.a or .b` requires
 // both fields.
 //
-// Values are numbers, strings, null and lists. True is 1 and false is 0. Values of different kinds are compared as
-// numbers, and a string that is not numeric counts as 0.
+// Values are numbers, strings, null and lists. True is 1 and false is 0. Unlike in Redis, no value is converted to
+// another kind: values of different kinds are unequal and have no order, and arithmetic on anything but numbers gives
+// NaN, which is false. Strings are ordered by their bytes, and integers are exact.
 package filter

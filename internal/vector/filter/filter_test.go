@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// TestMatch checks results recorded from Redis.
+// TestMatch checks results recorded from Redis. TestComparisons has those that differ.
 func TestMatch(t *testing.T) {
 	for _, c := range []struct {
 		attributes, expression string
@@ -16,14 +16,12 @@ func TestMatch(t *testing.T) {
 		{`{"year":1,"x":{"y":2}}`, `.x`, false},
 		{`{"x":{"a":"}"},"a":1}`, `.a`, true},
 		{`{"a":1,"a":2}`, `.a==1`, true},
-		{`{"a":"\u0041"}`, `.a=="A"`, false},
 		{`{"a":null}`, `!.a`, true},
 		{`{"a":null}`, `.a == null`, true},
 		{`{"a":0}`, `.a == null`, false},
 		{`{"a":true}`, `.a==1`, true},
 		{`{"a":[1,"x"]}`, `"x" in .a`, true},
 		{`{"a":[1,[2,[]]]}`, `1 in .a`, true},
-		{`{"a":[1,[{}]]}`, `1 in .a`, false},
 		{`{"a":[1,]}`, `1 in .a`, false},
 		{`{"a":[]}`, `1 in .a or 1`, true},
 		{`{"a":"abc"}`, `"b" in .a`, true},
@@ -35,13 +33,10 @@ func TestMatch(t *testing.T) {
 		{`{"a":1}`, `(1+2)*3-1 == 8 && -1 < .a`, true},
 		{`{"a":5}`, `.a % 3 == 2`, true},
 		{`{"a":1}`, `.b == 1 or .a == 1`, false},
-		{`{"a":"10"}`, `.a > 9`, true},
-		{`{"a":"x"}`, `.a==0`, true},
 		{`{"a":""}`, `.a`, false},
 		{`{"a":"\"q\n"}`, ".a=='\"q\n'", true},
 		{`[1]`, `.a`, false},
 		{`{"a":1}`, "\x00zzz", false},
-		{`{"a":1}`, ".a == 1\x00zzz", true},
 		{`{'a':1}`, `.a`, false},
 		{`{"b":tru,"a":1}`, `.a`, false},
 		{`{"a":+1}`, `.a`, true},
@@ -57,8 +52,9 @@ func TestMatch(t *testing.T) {
 func TestSyntaxErrors(t *testing.T) {
 	for _, c := range [][2]string{
 		{`.a=1`, `1`}, {`foo`, `foo`}, {`.a ==== 1`, `.a ==== 1`}, {`(.a==1`, `(.a==1`}, {`.a==1)`, `.a==1)`}, {``, ``},
-		{`.a==1 2`, `.a==1 2`}, {`!!.a`, `!!.a`}, {`.a == 1 and #`, `#`}, {`.a == "x`, `.a == "x`},
-		{`.a in [1,x]`, `x]`}, {`1e-3 < .a`, `-3 < .a`},
+		{`.a==1 2`, `.a==1 2`}, {`.a !`, `.a !`}, {`.a == 1 and #`, `#`}, {`.a == "x`, `.a == "x`},
+		{`.a in [1,x]`, `x]`}, {`== .a 1`, `== .a 1`}, {`.a not .b`, `.a not .b`}, {`()`, `()`},
+		{".a == 1\x00 and .b", "\x00 and .b"}, {`.a == truer`, `.a == truer`},
 	} {
 		_, err := Compile([]byte(c[0]))
 		var syntax *SyntaxError

@@ -2,8 +2,11 @@ package filter
 
 import (
 	"bytes"
-
-	"vermilion/internal/base/num"
+	"encoding/hex"
+	"slices"
+	"strings"
+	"unicode/utf16"
+	"unicode/utf8"
 )
 
 // cursor is a forward-only JSON reader. It does not validate the values that it skips.
@@ -21,11 +24,14 @@ func (m *Matcher) field(json, name []byte) (v value, ok bool) {
 	}
 	c.rest = c.rest[1:]
 	for c.next() == '"' {
-		key, _, ok := c.quoted()
+		key, escaped, ok := c.quoted()
 		if !ok || c.next() != ':' {
 			return v, false
 		}
 		c.rest = c.rest[1:]
+		if escaped {
+			key = unescape(m.texts[len(m.texts):], key)
+		}
 		if bytes.Equal(key, name) {
 			return c.value()
 		}
@@ -139,7 +145,9 @@ func (c *cursor) scalar() (v value, ok bool) {
 	case b == '"':
 		raw, escaped, ok := c.quoted()
 		if escaped {
-			raw = c.m.unescape(raw)
+			from := len(c.m.texts)
+			c.m.texts = unescape(c.m.texts, raw)
+			raw = slices.Clip(c.m.texts[from:])
 		}
 		return value{kind: text, text: raw}, ok
 	case b == 't':
@@ -149,7 +157,7 @@ func (c *cursor) scalar() (v value, ok bool) {
 	case b == 'n':
 		return value{kind: null}, c.delimitedWord("null")
 	case isDigit(b) || b == '-' || b == '+':
-		v.num, ok = num.ParseFloat(c.digits())
+		return parseNumber(c.digits())
 	}
 	return v, ok
 }
@@ -159,32 +167,33 @@ func (c *cursor) delimitedWord(w string) bool {
 	return c.word(w) && (len(c.rest) == 0 || isSpace(c.rest[0]) || bytes.IndexByte([]byte(",]}"), c.rest[0]) >= 0)
 }
 
-// array parses an array of scalars and arrays. Nested arrays are validated, but their elements are not stored.
+// array parses an array.
 func (c *cursor) array() (v value, ok bool) {
 	first := len(c.m.lists)
 	for depth := 0; ; {
-		e := value{kind: list}
-		inner := c.next() == '['
-		if inner {
-			c.rest = c.rest[1:]
-		} else if e, ok = c.scalar(); !ok {
+		e := value{kind: listStart}
+		switch c.next() {
+		case '[':
+			c.rest, ok = c.rest[1:], true
+			depth++
+		case '{':
+			e.kind, ok = object, c.skip()
+		default:
+			e, ok = c.scalar()
+		}
+		if !ok {
 			return v, false
 		}
-		if depth == 1 {
-			c.m.lists = append(c.m.lists, e)
-		}
-		if inner {
-			depth++
-			if c.next() != ']' {
-				continue
-			}
+		c.m.lists = append(c.m.lists, e)
+		if e.kind == listStart && c.next() != ']' {
+			continue
 		}
 		for c.next() == ']' {
 			c.rest = c.rest[1:]
-			depth--
-			if depth == 0 {
-				return value{kind: list, list: c.m.lists[first:]}, true
+			if depth--; depth == 0 {
+				return value{kind: list, list: c.m.lists[first+1:]}, true
 			}
+			c.m.lists = append(c.m.lists, value{kind: listEnd})
 		}
 		if c.next() != ',' {
 			return v, false
@@ -193,23 +202,47 @@ func (c *cursor) array() (v value, ok bool) {
 	}
 }
 
-// unescape decodes \n, \r and \t in a string. In all other escapes, including \uXXXX, it only drops the backslash.
-func (m *Matcher) unescape(raw []byte) []byte {
-	from := len(m.texts)
-	for i := 0; i < len(raw); i++ {
-		b := raw[i]
-		if b == '\\' {
-			i++
-			switch b = raw[i]; b {
-			case 'n':
-				b = '\n'
-			case 'r':
-				b = '\r'
-			case 't':
-				b = '\t'
-			}
+// unescape appends the contents of a string to dst. It decodes the escapes of JSON and \', and keeps any other
+// backslash.
+func unescape(dst, raw []byte) []byte {
+	const escapes, meanings = `"'\/bfnrt`, "\"'\\/\b\f\n\r\t"
+	for len(raw) != 0 {
+		escape := -1
+		if raw[0] == '\\' && len(raw) > 1 {
+			escape = strings.IndexByte(escapes, raw[1])
 		}
-		m.texts = append(m.texts, b)
+		if escape >= 0 {
+			dst, raw = append(dst, meanings[escape]), raw[2:]
+		} else if r, size := escapedRune(raw); size != 0 {
+			dst, raw = utf8.AppendRune(dst, r), raw[size:]
+		} else {
+			dst, raw = append(dst, raw[0]), raw[1:]
+		}
 	}
-	return m.texts[from:len(m.texts):len(m.texts)]
+	return dst
+}
+
+// escapedRune decodes \uXXXX, or a surrogate pair of them, at the start of raw. size is 0 if there is neither.
+func escapedRune(raw []byte) (r rune, size int) {
+	const unitSize = len(`\u0000`)
+	unit := func(b []byte) rune {
+		var code [2]byte
+		if len(b) < unitSize || b[0] != '\\' || b[1] != 'u' {
+			return -1
+		}
+		if _, err := hex.Decode(code[:], b[2:unitSize]); err != nil {
+			return -1
+		}
+		return rune(code[0])<<8 | rune(code[1])
+	}
+	if r = unit(raw); r < 0 {
+		return 0, 0
+	}
+	if !utf16.IsSurrogate(r) {
+		return r, unitSize
+	}
+	if r = utf16.DecodeRune(r, unit(raw[unitSize:])); r == utf8.RuneError {
+		return 0, 0
+	}
+	return r, 2 * unitSize
 }

@@ -2,9 +2,9 @@ package filter
 
 import (
 	"bytes"
+	"cmp"
 	"math"
-
-	"vermilion/internal/base/num"
+	"math/big"
 )
 
 // kind is the type of a value.
@@ -15,14 +15,20 @@ const (
 	text
 	list
 	null
+
+	// These occur only in a list.
+	object    // equals nothing
+	listStart // the elements of an inner list follow, up to the matching listEnd
+	listEnd
 )
 
-// value is an operand. A list inside another list is stored without its elements, because no operator can access them.
+// value is an operand. The lists inside a list are flattened, so that no depth of nesting needs recursion.
 type value struct {
-	kind kind
-	num  float64
-	text []byte
-	list []value
+	kind  kind
+	num   float64
+	exact *big.Int // set if num is an integer that has been rounded, or may have been
+	text  []byte
+	list  []value
 }
 
 // Matcher evaluates a program for one element at a time. It is not safe for concurrent use.
@@ -96,29 +102,24 @@ func apply(o op, a, b *value) value {
 	case opOr:
 		return truth(a.isTrue() || b.isTrue())
 	}
-	x, y := a.number(), b.number()
-	switch o {
-	case opPower:
-		return value{num: math.Pow(x, y)}
-	case opMultiply:
-		return value{num: x * y}
-	case opDivide:
-		return value{num: x / y}
-	case opModulo:
-		return value{num: math.Mod(x, y)}
-	case opPlus:
-		return value{num: x + y}
-	case opMinus:
-		return value{num: x - y}
-	case opGreater:
-		return truth(x > y)
-	case opGreaterEqual:
-		return truth(x >= y)
-	case opLess:
-		return truth(x < y)
-	default:
-		return truth(x <= y)
+	if o >= opGreater {
+		order, ok := a.compare(b)
+		return truth(ok && o.holdsFor(order))
 	}
+	return calculate(o, a, b)
+}
+
+// holdsFor reports whether a comparison is true for operands whose order is as cmp.Compare returns it.
+func (o op) holdsFor(order int) bool {
+	switch o {
+	case opGreater:
+		return order > 0
+	case opGreaterEqual:
+		return order >= 0
+	case opLess:
+		return order < 0
+	}
+	return order <= 0
 }
 
 func truth(b bool) value {
@@ -131,39 +132,49 @@ func truth(b bool) value {
 func (v *value) isTrue() bool {
 	switch v.kind {
 	case number:
-		return v.num != 0
+		return v.num != 0 && !math.IsNaN(v.num)
 	case text:
 		return len(v.text) != 0
 	}
 	return v.kind != null
 }
 
-// number converts v to a number. It returns 0 unless v is a number or a numeric string.
-func (v *value) number() float64 {
-	switch v.kind {
-	case number:
-		return v.num
-	case text:
-		const maxLen = 255
-		digits := v.text
-		for len(digits) != 0 && isSpace(digits[0]) {
-			digits = digits[1:]
-		}
-		if f, ok := num.ParseFloat(digits); ok && len(v.text) <= maxLen {
-			return f
-		}
+// compare returns the order of two numbers or two strings. ok is false for other values, and for NaN.
+func (v *value) compare(w *value) (order int, ok bool) {
+	switch {
+	case v.kind == text && w.kind == text:
+		return bytes.Compare(v.text, w.text), true
+	case v.kind != number || w.kind != number || math.IsNaN(v.num) || math.IsNaN(w.num):
+		return 0, false
+	case v.num == w.num && (v.exact != nil || w.exact != nil):
+		return v.integer().Cmp(w.integer()), true
 	}
-	return 0
+	return cmp.Compare(v.num, w.num), true
 }
 
 func (v *value) equals(w *value) bool {
 	switch {
-	case v.kind == text && w.kind == text:
+	case v.kind != w.kind || v.kind == object:
+		return false
+	case v.kind == text:
 		return bytes.Equal(v.text, w.text)
-	case v.kind == null || w.kind == null:
-		return v.kind == w.kind
+	case v.kind == number:
+		order, ok := v.compare(w)
+		return ok && order == 0
 	}
-	return v.number() == w.number()
+	return equalLists(v.list, w.list)
+}
+
+func equalLists(a, b []value) bool {
+	if len(a) != len(b) {
+		return false
+	}
+	for i := range a {
+		if !a[i].equals(&b[i]) {
+			return false
+		}
+	}
+	return true
 }
 
 // isIn reports whether v is an element of the list w or a substring of the string w.
@@ -171,8 +182,18 @@ func (v *value) isIn(w *value) bool {
 	if w.kind == text && v.kind == text {
 		return bytes.Contains(w.text, v.text)
 	}
+	depth, start := 0, 0
 	for i := range w.list {
-		if v.equals(&w.list[i]) {
+		switch e := &w.list[i]; {
+		case e.kind == listStart:
+			if depth++; depth == 1 {
+				start = i + 1
+			}
+		case e.kind == listEnd:
+			if depth--; depth == 0 && v.kind == list && equalLists(v.list, w.list[start:i]) {
+				return true
+			}
+		case depth == 0 && v.equals(e):
 			return true
 		}
 	}

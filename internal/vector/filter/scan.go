@@ -1,6 +1,7 @@
 package filter
 
 import (
+	"cmp"
 	"math"
 	"math/bits"
 	"sync/atomic"
@@ -11,7 +12,7 @@ import (
 //
 //	.year > 1990 and .genre == "drama"        0110...   and   0011...   =   0010...
 //
-// For rows that the columns cannot decide, such as a string compared with a number, it falls back to a Matcher.
+// For rows that the columns cannot decide, such as the order of two strings, it falls back to a Matcher.
 type Scan struct {
 	matcher *Matcher
 	columns []*Column
@@ -37,18 +38,12 @@ type scanStep struct {
 
 // operand is a constant, preprocessed for comparison with cells.
 type operand struct {
-	num  float64
-	cell cell // encoding of a string; 0 for other kinds
-	null bool
+	cell cell
+	// isRounded is set for a number whose cell stands for several integers, so that a Matcher must break a tie.
+	isRounded bool
 }
 
-func operandOf(v *value) operand {
-	o := operand{num: v.number(), null: v.kind == null}
-	if v.kind == text {
-		o.cell = textCell(v.text)
-	}
-	return o
-}
+func operandOf(v *value) operand { return operand{cellOf(v), v.kind == number && isLarge(v.num)} }
 
 // mirrored maps a comparison to the equivalent one with its operands swapped.
 var mirrored = map[op]op{
@@ -224,6 +219,11 @@ func (s *Scan) compare(x *scanStep, block int) (matched, missing, needsMatcher u
 		matched |= matchRange.has(c) << (i & 63)
 		others |= (1 - fastRange.has(c)) << (i & 63)
 	}
+	if x.constant.isRounded {
+		for i := range cells {
+			others |= rangeOf(x.constant.cell, x.constant.cell).has(cells[i].Load()) << (i & 63)
+		}
+	}
 	if x.op == opNotEqual {
 		matched = ^matched
 	}
@@ -235,15 +235,11 @@ func (s *Scan) compare(x *scanStep, block int) (matched, missing, needsMatcher u
 		if c == cellUnknown {
 			c = s.fillCell(x.column, &cells[i], 64*block+i)
 		}
-		isMatch, undecided := false, false
-		switch {
-		case c == cellMissing:
+		if c == cellMissing {
 			missing |= bit
-		case c < cellOther:
-			isMatch = x.matchNumber(cellNumber(c))
-		default:
-			isMatch, undecided = x.matchOther(c)
+			continue
 		}
+		isMatch, undecided := x.match(c)
 		if isMatch {
 			matched |= bit
 		}
@@ -271,13 +267,13 @@ func (r cellRange) has(c cell) (n uint64) {
 // x.matchRange. For opNotEqual the result is inverted.
 func (x *scanStep) setRanges() {
 	x.fastRange, x.matchRange = rangeOf(0, cellOther-1), rangeOf(0, cellOther-1)
-	at := numberCell(x.constant.num)
-	switch {
-	case x.op == opIn || x.op == opField || x.constant.null:
+	at := x.constant.cell
+	switch isEquality := x.op == opEqual || x.op == opNotEqual; {
+	case at >= cellEmpty && isEquality:
+		x.fastRange, x.matchRange = rangeOf(cellEmpty, math.MaxUint64), rangeOf(at, at)
+	case x.op == opIn || x.op == opField || at >= cellOther:
 		x.fastRange = rangeOf(cellOther, cellOther) // disable the fast path; no cell has this value
-	case x.constant.cell != 0 && (x.op == opEqual || x.op == opNotEqual):
-		x.fastRange, x.matchRange = rangeOf(cellEmpty, math.MaxUint64), rangeOf(x.constant.cell, x.constant.cell)
-	case x.op == opEqual || x.op == opNotEqual:
+	case isEquality:
 		x.matchRange = rangeOf(at, at)
 	case x.op == opGreater:
 		x.matchRange = rangeOf(at+1, cellOther-1)
@@ -298,59 +294,24 @@ func (s *Scan) fillCell(column int, at *atomic.Uint64, row int) cell {
 	return c
 }
 
-// matchNumber reports whether the number f satisfies the comparison.
-func (x *scanStep) matchNumber(f float64) bool {
-	switch x.op {
-	case opGreater:
-		return f > x.constant.num
-	case opGreaterEqual:
-		return f >= x.constant.num
-	case opLess:
-		return f < x.constant.num
-	case opLessEqual:
-		return f <= x.constant.num
-	case opEqual:
-		return f == x.constant.num && !x.constant.null
-	case opNotEqual:
-		return f != x.constant.num || x.constant.null
-	case opField:
-		return f != 0
-	}
-	for i := range x.list {
-		if f == x.list[i].num {
-			return true
-		}
-	}
-	return false
-}
-
-// matchOther is like matchNumber for a cell that is not a number. needsMatcher is true if the cell is a string that
-// would have to be converted to a number. The cell holds only the string's hash, so a Matcher must decide in that case.
-func (x *scanStep) matchOther(c cell) (holds, needsMatcher bool) {
-	isText := c >= cellEmpty
+// match reports whether the value in a cell satisfies the comparison. needsMatcher is true if the cell does not tell.
+func (x *scanStep) match(c cell) (holds, needsMatcher bool) {
+	at := x.constant.cell
 	switch x.op {
 	case opField:
-		return c != cellNull && c != cellEmpty, false
-	case opEqual, opNotEqual:
-		same, needsMatcher := x.constant.equals(c, isText)
-		return same == (x.op == opEqual), needsMatcher
+		return c != numberCell(0) && c != cellNull && c != cellEmpty, false
 	case opIn:
-		for i := range x.list {
-			same, undecided := x.list[i].equals(c, isText)
-			holds, needsMatcher = holds || same, needsMatcher || undecided
+		for _, o := range x.list {
+			if c == o.cell {
+				return true, o.isRounded
+			}
 		}
-		return holds, needsMatcher && !holds
+		return false, false
+	case opEqual, opNotEqual:
+		return (c == at) == (x.op == opEqual), c == at && x.constant.isRounded
 	}
-	return x.matchNumber(0), isText
-}
-
-// equals reports whether the non-numeric cell c equals the constant. needsMatcher is as for matchOther.
-func (o *operand) equals(c cell, isText bool) (same, needsMatcher bool) {
-	switch {
-	case o.null || c == cellNull:
-		return o.null && c == cellNull, false
-	case isText && o.cell != 0:
-		return c == o.cell, false
+	if c < cellOther && at < cellOther {
+		return x.op.holdsFor(cmp.Compare(c, at)), c == at && x.constant.isRounded
 	}
-	return o.num == 0 && !isText, isText
+	return false, c >= cellEmpty && at >= cellEmpty // a cell has only the hash of a string
 }
