@@ -30,7 +30,8 @@ var (
 //	name=                         the series does not have the label
 //	name!=                        the series has the label
 //
-// At least one expression must have a form of the first line.
+// At least one expression must have a form of the first line. The name ends at the first operator, so a name that
+// contains =, ends with ! or begins with " is written in double quotes, inside which \ escapes the next byte.
 func ParseFilter(expressions [][]byte) (Filter, error) {
 	f := make(Filter, len(expressions))
 	for i, text := range expressions {
@@ -46,24 +47,16 @@ func ParseFilter(expressions [][]byte) (Filter, error) {
 	return f, nil
 }
 
-// operators lists the operators of filter expressions, each before those that it contains.
-var operators = []string{"!=(", "!=", "=(", "="}
-
 func parseMatcher(text string) (m matcher, ok bool) {
-	i := slices.IndexFunc(operators, func(operator string) bool { return strings.Contains(text, operator) })
-	if i < 0 {
+	m.name, text = cutName(text)
+	text, m.negated = strings.CutPrefix(text, "!")
+	operand, ok := strings.CutPrefix(text, "=")
+	if !ok || m.name == "" {
 		return m, false
 	}
-	operator := operators[i]
-	// As in RedisTimeSeries, each character of the operator is a separator, and any third operand is ignored.
-	name, rest := cutToken(text, operator)
-	operand, _ := cutToken(rest, operator)
-	m = matcher{name: name, negated: operator[0] == '!'}
-	ok = name != ""
-	switch {
-	case strings.HasSuffix(operator, "("):
-		values, valid := parseList(operand)
-		m.values, ok = values, ok && valid
+	switch list, isList := strings.CutPrefix(operand, "("); {
+	case isList:
+		m.values, ok = parseList(list)
 	case operand == "":
 		m.anyValue, m.negated = true, !m.negated
 	default:
@@ -72,14 +65,24 @@ func parseMatcher(text string) (m matcher, ok bool) {
 	return m, ok
 }
 
-// cutToken returns the first run of characters that are not separators, and the text after it.
-func cutToken(text, separators string) (token, rest string) {
-	text = strings.TrimLeft(text, separators)
-	end := strings.IndexAny(text, separators)
-	if end < 0 {
-		return text, ""
+// cutName returns the name at the start of an expression, and the text after it. The name is "" if there is none.
+func cutName(text string) (name, rest string) {
+	if !strings.HasPrefix(text, `"`) {
+		name, _, _ = strings.Cut(text, "=")
+		name = strings.TrimSuffix(name, "!")
+		return name, text[len(name):]
 	}
-	return text[:end], text[end:]
+	var unquoted []byte
+	for i := 1; i < len(text); i++ {
+		if text[i] == '"' {
+			return string(unquoted), text[i+1:]
+		}
+		if text[i] == '\\' && i+1 < len(text) {
+			i++
+		}
+		unquoted = append(unquoted, text[i])
+	}
+	return "", ""
 }
 
 // parseList parses a list of values that has lost its opening parenthesis.
@@ -89,7 +92,7 @@ func parseList(text string) (values []string, ok bool) {
 		return nil, ok
 	}
 	for value := range strings.SplitSeq(text, ",") {
-		if value == "" {
+		if value == "" || strings.ContainsAny(value, "()") { // no label has such a value
 			return nil, false
 		}
 		values = append(values, value)

@@ -52,7 +52,7 @@ func TestFilters(t *testing.T) {
 		"kind=(cpu,disk) host!=(y,z)": "a c",
 		"kind=()":                     "",
 		"kind=cpu host!=()":           "a b c",
-		"kind==disk=ignored":          "d",
+		"kind==disk=more":             "",
 		"kind=CPU":                    "",
 		"kind":                        errSyntax.Error(),
 		"=":                           errSyntax.Error(),
