@@ -44,7 +44,7 @@ const (
 )
 
 func newJSONConfig() *jsonConfig {
-	return &jsonConfig{sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: 14,
+	return &jsonConfig{sparseRatio: 2, sparseSafe: 10, encodeDepth: 1000, decodeDepth: 1000, precision: maxJSONDigits,
 		keepBuffer: true, decodeInvalid: true}
 }
 
@@ -70,7 +70,7 @@ func (m *vm) openJSON(cfg *jsonConfig) *lua.Table {
 		}},
 		{"encode_max_depth", jsonSetting(&cfg.encodeDepth, math.MaxInt32)},
 		{"decode_max_depth", jsonSetting(&cfg.decodeDepth, math.MaxInt32)},
-		{"encode_number_precision", jsonSetting(&cfg.precision, 14)},
+		{"encode_number_precision", jsonSetting(&cfg.precision, maxJSONDigits)},
 		{"encode_keep_buffer", jsonToggle(&cfg.keepBuffer)},
 		{"encode_invalid_numbers", func(c call) int {
 			c.requireExclusive()
@@ -260,6 +260,9 @@ func (e *jsonEncoder) object(t *lua.Table, depth int) {
 	e.out = append(e.out, '}')
 }
 
+// maxJSONDigits is the default and the highest value of encode_number_precision.
+const maxJSONDigits = 14
+
 func (e *jsonEncoder) number(v lua.Value) {
 	f, _ := v.AsNumber()
 	if math.IsInf(f, 0) || math.IsNaN(f) {
@@ -274,7 +277,15 @@ func (e *jsonEncoder) number(v lua.Value) {
 			return
 		}
 	}
-	e.out = lua.AppendGeneral(e.out, f, e.cfg.precision)
+	// Rounding would change IDs and times in microseconds, so integers are exact unless the script asks for few digits.
+	switch isExact := e.cfg.precision == maxJSONDigits && f == math.Trunc(f) && f != 0 && !math.IsInf(f, 0); {
+	case isExact && math.Abs(f) <= 1<<53:
+		e.out = strconv.AppendInt(e.out, int64(f), 10)
+	case isExact:
+		e.out = strconv.AppendFloat(e.out, f, 'e', -1, 64)
+	default:
+		e.out = lua.AppendGeneral(e.out, f, e.cfg.precision)
+	}
 }
 
 // jsonEscapes maps each byte to its escape letter: 0 for no escape, 'u' for a \u00XX escape.

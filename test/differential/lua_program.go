@@ -20,12 +20,13 @@ type luaProgram struct {
 }
 
 // luaPrelude starts every program. It defines the counter N, which bounds loops and recursion, and some helpers: cut()
-// truncates strings, and key() and show() hide addresses.
+// truncates strings, and key() and show() hide addresses. rounding is a cjson that rounds integers as Redis does.
 const luaPrelude = `local N = 0
 local function cut(...) local v = {...} for i = 1, select('#', ...) do if type(v[i]) == 'string' then v[i] = v[i]:sub(1, 40) end end return unpack(v, 1, select('#', ...)) end
 local function copy(...) N = N + 10 if N > 60 then return end return cmsgpack.unpack(cmsgpack.pack(...)) end
 local function key(v) local t = type(v) if t == 'table' or t == 'function' or t == 'thread' then return t end return v end
 local function show(v) return tostring(key(v)) end
+local rounding = cjson.new() rounding.encode_number_precision(13)
 `
 
 // newLuaProgram returns the program for a seed.
@@ -436,7 +437,7 @@ func (p *luaProgram) otherLibraryCall(choice int) string {
 	v, w := p.value, p.value
 	switch choice {
 	case 26:
-		return "cut(cjson.encode(" + v() + "))" // repeated escaping of quotes would grow a string exponentially
+		return "cut(rounding.encode(" + v() + "))" // repeated escaping of quotes would grow a string exponentially
 	case 27:
 		return "cjson.decode(" + p.pick(`'[1,2,{"a":null}]'`, `'{"x":[],"y":"z"}'`, `'5'`, `'[1,'`, "show("+v()+")") +
 			")"
