@@ -386,16 +386,17 @@ func TestDiffStoredDistance(t *testing.T) {
 		for range searches {
 			search := slices.Concat([]string{"GEOSEARCHSTORE", "to", r.name, "FROMLONLAT"}, r.center(random),
 				[]string{"BYRADIUS", "30000", "km", "STOREDIST"})
-			var distances [sides][]oracle.Reply // empty if the search finds nothing, for example across the date line
+			var distances [sides][]oracle.Reply
 			for i, c := range pair {
 				c.Must(t, search...)
 				distances[i] = c.Must(t, scores...).Elems
 			}
 			for m, d := range distances[ours] {
 				want := distances[real][m]
-				if len(want.Text) > 0 {
-					stored++
+				if want.Null { // Redis misses members; see TestDiffGeoEdges
+					continue
 				}
+				stored++
 				if string(d.Text) == string(want.Text) {
 					continue
 				}

@@ -1,6 +1,7 @@
 package differential
 
 import (
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strconv"
@@ -50,6 +51,25 @@ func (r region) fill(t *testing.T, random *rand.Rand, pair *[sides]*oracle.Clien
 	}
 }
 
+// touchesEdge reports whether the region reaches the date line or comes near a pole, where Redis misses members.
+func (r region) touchesEdge() bool {
+	return math.Abs(r.lon)+r.spread >= 180 || math.Abs(r.lat)+r.spread > 80
+}
+
+// wantSuperset checks that a search finds at least the members that it finds in Redis; see TestDiffGeoEdges.
+func wantSuperset(t *testing.T, pair *[sides]*oracle.Client, search []string) {
+	t.Helper()
+	found := map[string]bool{}
+	for _, member := range pair[ours].Must(t, search...).Elems {
+		found[string(member.Raw)] = true
+	}
+	for _, member := range pair[real].Must(t, search...).Elems {
+		if !found[string(member.Raw)] {
+			t.Fatalf("%q does not find %s", search, member)
+		}
+	}
+}
+
 // TestGeoQueries compares queries for random points and their distances. Distances stored as scores are covered by
 // TestDiffStoredDistance.
 func TestGeoQueries(t *testing.T) {
@@ -78,7 +98,12 @@ func TestGeoQueries(t *testing.T) {
 			unit, size := units[i%len(units)], strconv.FormatFloat(r.spread*random.Float64()*100_000, 'f', 3, 64)
 			for _, shape := range [][]string{{"BYRADIUS", size, unit}, {"BYBOX", size, size, unit}} {
 				search := slices.Concat([]string{"GEOSEARCH", r.name, "FROMLONLAT"}, r.center(random), shape)
-				steps = append(steps, Step{Argv: append(search, "ASC", "WITHDIST", "WITHCOORD", "WITHHASH")})
+				search = append(search, "ASC", "WITHDIST", "WITHCOORD", "WITHHASH")
+				if r.touchesEdge() {
+					wantSuperset(t, pair, search)
+				} else {
+					steps = append(steps, Step{Argv: search})
+				}
 			}
 		}
 		found, err := w.Play(steps)

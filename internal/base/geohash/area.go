@@ -1,6 +1,9 @@
 package geohash
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // Area is a search area: a circle, an axis-aligned rectangle, or a polygon.
 type Area struct {
@@ -121,7 +124,8 @@ func quickSin(x float64) float64 {
 	return x * (1 - square*(1./6)*(1-square*(1./20)*(1-square*(1./42))))
 }
 
-// bounds returns the southwest and northeast corners of the area's bounding box.
+// bounds returns the southwest and northeast corners of the area's bounding box, as Redis estimates it. That decides
+// the order of the cells, but can be too small; see enclosure.
 func (a *Area) bounds() (min, max Point) {
 	if a.Vertices != nil {
 		min, max = a.Vertices[0], a.Vertices[0]
@@ -172,27 +176,90 @@ var neighborOffsets = [...]struct{ north, east int }{
 	{0, 0}, {1, 0}, {-1, 0}, {0, 1}, {0, -1}, {1, 1}, {1, -1}, {-1, 1}, {-1, -1},
 }
 
-// Ranges appends to dst the geohash ranges that cover the area, in search order.
+// enclosure returns the southwest and northeast corners of a box that contains the whole area. A longitude is beyond
+// ±180 if the area crosses the antimeridian.
+func (a *Area) enclosure() (sw, ne Point) {
+	if a.Vertices != nil {
+		return a.bounds()
+	}
+	angle := a.Radius / earthRadius
+	if a.Box {
+		angle = a.Height / 2 / earthRadius
+	}
+	lat, lon := degrees(angle), LonMax
+	if poleward := math.Abs(a.Center.Lat) + lat; a.Box { // its width is measured at each latitude
+		half := math.Sin(min(a.Width/4/earthRadius, math.Pi/2))
+		lon = 2 * degrees(math.Asin(min(1, half/math.Cos(radians(min(poleward, LatMax))))))
+	} else if poleward < 90 {
+		lon = degrees(math.Asin(min(1, math.Sin(angle)/math.Cos(radians(a.Center.Lat)))))
+	}
+	pad := func(x float64) float64 { return x*(1+1e-6) + 1e-9 } // for rounding errors
+	lat, lon = pad(lat), pad(lon)
+	return Point{a.Center.Lon - lon, a.Center.Lat - lat}, Point{a.Center.Lon + lon, a.Center.Lat + lat}
+}
+
+// A block is a rectangle of cells. Its columns wrap around at the antimeridian.
+type block struct{ step, south, north, west, east int }
+
+// blockOf returns the cells of a step that overlap a box.
+func blockOf(sw, ne Point, step int) block {
+	size := 1 << step
+	index := func(x, limit float64) int { return int(math.Floor((x + limit) / (2 * limit) * float64(size))) }
+	b := block{step, index(clamp(sw.Lat, LatMax), LatMax), index(clamp(ne.Lat, LatMax), LatMax),
+		index(sw.Lon, LonMax), index(ne.Lon, LonMax)}
+	b.east = min(b.east, b.west+size)
+	return b
+}
+
+func (b block) count() int { return (b.north - b.south + 1) * (b.east - b.west + 1) }
+
+// each calls visit for each cell, and for some twice. Coordinates of exactly LonMax or LatMax are encoded in a column
+// and a row just beyond the grid, which count as cells here.
+func (b block) each(visit func(cell)) {
+	size := 1 << b.step
+	for row := b.south; row <= b.north; row++ {
+		for column := b.west; column <= b.east; column++ {
+			visit(cell{uint32(row), uint32(column & (size - 1)), b.step})
+		}
+		if b.west < 0 || b.east >= size {
+			visit(cell{uint32(row), uint32(size), b.step})
+		}
+	}
+}
+
+// maxCells limits the cells of a search. Only areas near a pole, and polygons, come close to it.
+const maxCells = 64
+
+// Ranges appends to dst the disjoint geohash ranges that cover the area, in search order: first the cells that Redis
+// searches, and then those that it overlooks.
 func (a *Area) Ranges(dst []Range) []Range {
-	min, max := a.bounds()
-	center := cellOf(a.Center, a.step(), LatMax)
-	if center.step > 1 && !center.neighborsCover(min, max) {
-		center = cellOf(a.Center, center.step-1, LatMax)
+	low, high := a.bounds()
+	middle := Point{a.Center.Lon, clamp(a.Center.Lat, LatMax)}
+	center := cellOf(middle, a.step(), LatMax)
+	if center.step > 1 && !center.neighborsCover(low, high) {
+		center = cellOf(middle, center.step-1, LatMax)
+	}
+	from, to := a.enclosure()
+	needed := blockOf(from, to, center.step)
+	for needed.count() > maxCells {
+		needed = blockOf(from, to, needed.step-1)
+		center = cellOf(middle, needed.step, LatMax)
+	}
+	first := len(dst)
+	add := func(c cell) {
+		if r := c.scores(); !slices.Contains(dst[first:], r) {
+			dst = append(dst, r)
+		}
 	}
 	sw, ne := center.corners()
-	var last cell
-	for i, d := range neighborOffsets {
-		if center.step >= 2 && ((d.north < 0 && sw.Lat < min.Lat) || (d.north > 0 && ne.Lat > max.Lat) ||
-			(d.east < 0 && sw.Lon < min.Lon) || (d.east > 0 && ne.Lon > max.Lon)) {
+	for _, d := range neighborOffsets {
+		if center.step >= 2 && ((d.north < 0 && sw.Lat < low.Lat) || (d.north > 0 && ne.Lat > high.Lat) ||
+			(d.east < 0 && sw.Lon < low.Lon) || (d.east > 0 && ne.Lon > high.Lon)) {
 			continue // skip this neighbor, because the center cell already extends past the area on that side
 		}
-		c := center.next(d.north, d.east)
-		if i > 0 && c == last { // neighbors coincide when the grid is only two cells wide
-			continue
-		}
-		dst = append(dst, c.scores())
-		last = c
+		add(center.next(d.north, d.east))
 	}
+	needed.each(add)
 	return dst
 }
 
@@ -217,12 +284,9 @@ type Finder struct {
 // Finder returns a Finder for the area, which must not change afterwards.
 func (a *Area) Finder() Finder {
 	f := Finder{inside: a.containsFunc(), height: math.MaxUint32, width: math.MaxUint32}
-	min, max := a.bounds()
-	// Area.bounds slightly underestimates the width of a large rectangle, so widen the box by 2% on each side.
-	margin := (max.Lon - min.Lon) / 50
-	min.Lon, max.Lon = min.Lon-margin, max.Lon+margin
-	if !min.Valid() || !max.Valid() || max.Lon-min.Lon > 10 || max.Lat > 80 || min.Lat < -80 {
-		return f // skip the bounding-box check: the area is very wide, near a pole, or crosses the antimeridian
+	min, max := a.enclosure()
+	if !min.Valid() || !max.Valid() {
+		return f // skip the bounding-box check: the area reaches beyond the grid
 	}
 	from, to := cellOf(min, steps, LatMax), cellOf(max, steps, LatMax)
 	f.south, f.height = from.lat, to.lat-from.lat

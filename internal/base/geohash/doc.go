@@ -16,8 +16,8 @@
 // geohashes in a cell share this prefix, so they form one range of integers.
 //
 // A search scans up to nine cells: the cell that contains the center of the area, and its eight neighbors. It uses the
-// smallest cell size at which these cells cover the area. The same cells are searched in the same order as in Redis, so
-// that unsorted replies have the same order.
+// smallest cell size at which these cells cover the area. They are searched in the same order as in Redis, so that
+// unsorted replies have the same order. Near a pole and at the edges of the grid, further cells follow.
 //
 // Distances are computed on a sphere with the haversine formula, and may be off by up to 0.5%.
 package geohash

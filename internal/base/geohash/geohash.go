@@ -71,7 +71,7 @@ func Distance(a, b Point) float64 {
 	}
 	latA, latB := radians(a.Lat), radians(b.Lat)
 	u := sin((latB - latA) / 2)
-	return 2 * earthRadius * asin(math.Sqrt(float64(u*u)+float64(cos(latA)*cos(latB)*v*v)))
+	return 2 * earthRadius * asin(min(1, math.Sqrt(float64(u*u)+float64(cos(latA)*cos(latB)*v*v))))
 }
 
 // ApproxDistance is like Distance, but ten times faster, with a relative error below 1e-13.

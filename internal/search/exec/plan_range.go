@@ -66,7 +66,7 @@ const wholeEarthRadius = 21_000_000
 // planGeoRadius plans a GEO query. It scans the geohash ranges that cover the circle and tests each point in them.
 func (s *searcher) planGeoRadius(n *query.GeoRadius) operator {
 	area := geohash.Area{Center: geohash.Point{Lon: n.Lon, Lat: n.Lat}, Radius: n.RadiusMeters}
-	if !area.Center.Valid() || !(area.Radius >= 0) {
+	if !(math.Abs(n.Lon) <= geohash.LonMax && math.Abs(n.Lat) <= 90 && area.Radius >= 0) {
 		return nil
 	}
 	area.Radius = min(area.Radius, wholeEarthRadius)
