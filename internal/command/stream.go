@@ -100,11 +100,16 @@ func (c *Ctx) logEmptyStream(key []byte, settings types.IdempotencySettings) {
 		[]byte("IDMP-MAXSIZE"), intText(int64(settings.Entries)))
 }
 
-// streamMetadataChanged publishes a keyspace event for the stream at c.Keys[i] and adds n to the dirty counter. Unlike
-// Changed, it does not trigger WATCH or client tracking. It is used for changes to a stream's metadata, such as its
-// consumer groups.
+// streamMetadataChanged is countMetadataChanges with a keyspace event.
 func (c *Ctx) streamMetadataChanged(i int, event string, n int) {
+	c.countMetadataChanges(i, n)
 	c.W.Notify(config.NotifyStream, event, c.DB, c.Keys[i].Name)
+}
+
+// countMetadataChanges reports a change of the metadata of the stream at c.Keys[i], such as its consumer groups, and
+// adds n to the dirty counter. Unlike Changed, it does not trigger WATCH.
+func (c *Ctx) countMetadataChanges(i, n int) {
+	c.DB.MetadataModified(c.W, c.Keys[i])
 	c.W.Dirty += int64(n)
 }
 

@@ -84,9 +84,11 @@ func xclaim(c *Ctx) {
 	}
 	c.upgradeToWrite()
 	consumer, created := c.claimingConsumer(g, o)
-	mustPropagateLastID := g.Last().Less(o.lastID)
-	if mustPropagateLastID {
-		g.SetLast(o.lastID, g.EntriesRead())
+	mustPropagateLastID, entriesRead := g.Last().Less(o.lastID), g.EntriesRead()
+	if mustPropagateLastID && c.MustObey { // a master sends its counter separately
+		g.SetLast(o.lastID, entriesRead)
+	} else if mustPropagateLastID {
+		g.Skip(o.lastID)
 	}
 	mark, n := c.Mark(), 0
 	entries := s.Finder()
@@ -109,7 +111,7 @@ func xclaim(c *Ctx) {
 	if created && n == 0 {
 		c.propagateConsumer(0, g, consumer)
 	}
-	if mustPropagateLastID {
+	if mustPropagateLastID || g.EntriesRead() != entriesRead {
 		c.propagateGroupPosition(0, g)
 		c.W.Dirty++
 	}
@@ -123,6 +125,7 @@ func (c *Ctx) claimingConsumer(g types.Group, o claimOptions) (consumer types.Co
 		consumer = g.Consumer(c.Args[3])
 		if !consumer.IsNil() {
 			consumer.SetSeen(max(consumer.Seen(), o.deliveryTime))
+			c.countMetadataChanges(0, 0)
 			return consumer, false
 		}
 	}

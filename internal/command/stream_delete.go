@@ -148,6 +148,7 @@ func xdelex(c *Ctx) {
 	// Propagate the command even if no stream entry was deleted, because DELREF may have removed IDs from the pending
 	// entries lists of consumer groups.
 	if d.refs == types.DropRefs {
+		c.countMetadataChanges(0, 0)
 		c.forcePropagation()
 	}
 }
@@ -192,5 +193,7 @@ func xackdel(c *Ctx) {
 	if deleted > 0 {
 		c.Changed(0, config.NotifyStream, "xdel", 0)
 	}
-	c.W.Dirty += int64(acknowledged)
+	if acknowledged > 0 {
+		c.countMetadataChanges(0, acknowledged)
+	}
 }

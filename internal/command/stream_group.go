@@ -14,6 +14,7 @@ func (c *Ctx) consumer(i int, g types.Group, name []byte) (consumer types.Consum
 	consumer = g.Consumer(name)
 	if !consumer.IsNil() {
 		consumer.SetSeen(c.accessTime())
+		c.countMetadataChanges(i, 0) // this also covers what the consumer goes on to read or claim
 		return consumer, false
 	}
 	consumer = g.NewConsumer(name, c.accessTime())

@@ -68,7 +68,7 @@ func (c *Ctx) replyIfDuplicate(s types.Stream, o *idempotence, iid []byte, hasID
 	}
 	s.CountDuplicate()
 	c.replyID(id)
-	c.W.Dirty++
+	c.countMetadataChanges(0, 1)
 	return true
 }
 
@@ -99,7 +99,7 @@ func xidmprecord(c *Ctx) {
 	switch recordedID, known := s.LookupIID(c.Args[2], c.Args[3], c.Now()); {
 	case !known, c.MustObey: // an earlier record had expired on the master
 		s.RecordIID(c.Args[2], c.Args[3], id)
-		c.W.Dirty++
+		c.countMetadataChanges(0, 1)
 	case recordedID != id:
 		c.Error("ERR IID already exists for this producer with a different stream ID")
 		return
@@ -147,7 +147,7 @@ func xcfgset(c *Ctx) {
 	}
 	if updated != old { // SetIdempotency discards the IID records, so call it only if a setting changes
 		s.SetIdempotency(updated)
-		c.W.Dirty++
+		c.countMetadataChanges(0, 1)
 	}
 	c.OK()
 }

@@ -53,7 +53,9 @@ func xack(c *Ctx) {
 			n++
 		}
 	}
-	c.W.Dirty += int64(n)
+	if n > 0 {
+		c.countMetadataChanges(0, n)
+	}
 	c.Int(int64(n))
 }
 
@@ -271,7 +273,7 @@ func xnack(c *Ctx) {
 	}
 	c.Int(int64(released))
 	if released > 0 {
-		c.W.Dirty += int64(released)
+		c.countMetadataChanges(0, released)
 		c.DB.Signal(c.W, c.Keys[0]) // released entries can be claimed, so wake clients blocked in XREADGROUP CLAIM
 	}
 }

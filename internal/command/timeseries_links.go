@@ -191,11 +191,6 @@ func (c *Ctx) countDestinations(k keyspace.Key, s timeseries.Series) (n int) {
 	return n
 }
 
-// MayReadOpenBucket reports whether a command has the option LATEST, or an argument that looks like it.
-func MayReadOpenBucket(row *cmdtable.Row, args [][]byte) bool {
-	return row.Cats&cmdtable.CatTimeSeries != 0 && timeseries.IndexOf(args, "latest") >= 0
-}
-
 // openBucket returns the sample that LATEST adds to the series s at k, or nil if there is none or the user may not read
 // the source. If ok is false, the handler must return, as after lockLinked.
 func (c *Ctx) openBucket(k keyspace.Key, s timeseries.Series) (open *timeseries.Sample, ok bool) {

@@ -98,6 +98,21 @@ func (w *Worker) NotifyElements(class config.NotifyFlags, event string, db *DB, 
 // Modified reports a change of k's value to the listeners and to the clients that watch k or are blocked on it.
 func (db *DB) Modified(w *Worker, k Key) { db.modified(w, k, true) }
 
+// MetadataModified is like Modified, but tells only the listeners. It is for changes that replies can show, but that
+// do not fail a transaction, such as those of a stream's consumer groups.
+func (db *DB) MetadataModified(w *Worker, k Key) {
+	switch {
+	case len(w.s.Listeners) == 0:
+	case w.undo.active:
+		w.undo.postpone(notification{db: db, key: k, isMetadata: true})
+	default:
+		w.beginChange()
+		for _, l := range w.s.Listeners {
+			l.Changed(w, db, k, true)
+		}
+	}
+}
+
 func (db *DB) modified(w *Worker, k Key, byCommand bool) {
 	db.announce(w, k, byCommand)
 	if st := db.stripeOf(k); len(st.waiting) != 0 && !w.undo.active {

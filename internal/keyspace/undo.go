@@ -34,11 +34,12 @@ type beforeImage struct {
 
 // notification is a deferred call of Worker.Notify or, if event is empty, of DB.modified.
 type notification struct {
-	db        *DB
-	key       Key
-	event     string
-	class     config.NotifyFlags
-	byCommand bool
+	db         *DB
+	key        Key
+	event      string
+	class      config.NotifyFlags
+	byCommand  bool
+	isMetadata bool // see MetadataModified
 }
 
 // Limits on before-images. They keep the cost of a copy close to the cost of the command that needs it.
@@ -172,9 +173,12 @@ func (w *Worker) EndUndo() {
 		}
 	}
 	for _, n := range u.pending {
-		if n.event == "" {
+		switch {
+		case n.isMetadata:
+			n.db.MetadataModified(w, n.key)
+		case n.event == "":
 			n.db.modified(w, n.key, n.byCommand)
-		} else {
+		default:
 			w.Notify(n.class, n.event, n.db, n.key.Name)
 		}
 	}

@@ -48,6 +48,23 @@ func (g Group) Advance(id StreamID) {
 	b.lastID = id
 }
 
+// Skip sets the last delivered ID without delivering entries, and recomputes the entries-read counter. That may take
+// time in proportion to the entries after id.
+func (g Group) Skip(id StreamID) {
+	root, read := g.s.root(), g.s.Position(id)
+	switch next, _ := id.Next(); {
+	case root.Last.Less(id): // entries may yet be added before id
+		read = -1
+	case read < 0 && id != root.Last && !id.Less(root.First) && !g.s.hasTombstones(next):
+		read = int64(root.Added)
+		it := g.s.Range(next, root.Last, false)
+		for it.Next() {
+			read--
+		}
+	}
+	g.SetLast(id, read)
+}
+
 // Lag returns the number of entries that the group has not read yet. ok is false if the number cannot be determined. If
 // countTrimmed is true, the result includes entries that were trimmed before the group read them, as in Valkey.
 func (g Group) Lag(countTrimmed bool) (n int64, ok bool) {

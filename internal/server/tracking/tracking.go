@@ -409,7 +409,8 @@ func (t *tracker) TrackKeys(c *command.Ctx, row *cmdtable.Row) {
 	if m == nil || (m.optin && !t.caching) || (m.optout && t.caching) {
 		return
 	}
-	if command.MayReadOpenBucket(row, c.Args) { // that changes with another key, so the reply must not stay cached
+	// A client files a reply under the keys of its command, and would overlook the invalidation of any other key.
+	if !command.IsCacheable(row, c.Args) {
 		for _, ref := range t.loop.RoutingKeys(row, c.Args) {
 			tr.invalidate(t.loop, t, m, singleKeyArray(c.Args[ref.Pos]))
 		}
