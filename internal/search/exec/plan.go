@@ -193,6 +193,11 @@ func (s *searcher) planWord(n *query.Term) operator {
 			return nil
 		}
 		ops = s.appendTermOp(ops, segment.KindText, string(segment.SynonymPrefix)+group, fields, 1)
+		for _, words := range s.Index.SynonymPhrases(group) {
+			if op := s.planPhrase(words, &n.Attributes); op != nil {
+				ops = append(ops, op)
+			}
+		}
 	}
 	if n.Phonetic && s.Index.Schema().HasPhonetic(n.Fields) {
 		code := analysis.AppendPhonetic([]byte{segment.PhoneticPrefix}, []byte(n.Text))

@@ -22,13 +22,16 @@ func (s *searcher) newVectorOp(distanceName string) *vectorOp {
 	}
 }
 
-// vectorsFor returns the vector index of a field. If the query vector has the wrong size, it sets s.err and returns
-// nil.
+// vectorsFor returns the vector index of a field. If the query vector is invalid, it sets s.err and returns nil.
 func (s *searcher) vectorsFor(field int, vector []byte) *index.VectorField {
 	vf := s.Index.VectorField(field)
 	if len(vector) != vf.VectorBytes {
 		s.err = fmt.Errorf("SEARCH_QUERY_BAD Error parsing vector similarity query: query vector blob size (%d) "+
 			"does not match index's expected size (%d).", len(vector), vf.VectorBytes)
+		return nil
+	}
+	if !s.Index.Schema().Fields[field].Vector.IsFinite(vector) {
+		s.err = query.ErrNotFinite
 		return nil
 	}
 	return vf
@@ -118,7 +121,15 @@ func (d *docDistances) Swap(i, j int) {
 }
 
 func (d *docDistances) add(doc uint16, value float64) {
-	d.docs, d.values = append(d.docs, doc), append(d.values, value)
+	d.docs, d.values = append(d.docs, doc), append(d.values, farthestIfNaN(value))
+}
+
+// farthestIfNaN replaces NaN, which the distance of two huge vectors can be, so that it takes no neighbor's place.
+func farthestIfNaN(distance float64) float64 {
+	if math.IsNaN(distance) {
+		return math.Inf(1)
+	}
+	return distance
 }
 
 // keepWithin removes the documents whose distance exceeds radius.
@@ -143,7 +154,8 @@ func (s *searcher) rerank(segIdx, field int, vector []byte, d *docDistances) (re
 	for i, doc := range d.docs {
 		from, to := c.Entries(doc)
 		for k := from; k < to; k++ {
-			if value := vf.Distance64(hnsw.Node(c.Nodes[k]), vector); k == from || value < d.values[i] {
+			value := farthestIfNaN(vf.Distance64(hnsw.Node(c.Nodes[k]), vector))
+			if k == from || value < d.values[i] {
 				d.values[i] = value
 			}
 		}

@@ -1,6 +1,7 @@
 package expression
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"strings"
@@ -17,12 +18,13 @@ func (e *Expression) Evaluate(values []Value) (Value, error) {
 
 // Matches evaluates the expression as the FILTER of FT.CREATE, and reports whether the document with these values
 // belongs in the index. Unlike in Evaluate, a missing property is not an error in a condition: a missing operand of &&
-// or || is false, and any comparison with a missing property is false, even !=. Any other evaluation error means that
-// the document does not match. Matches returns an error only if the budget is exhausted.
+// or || is false, and any comparison with a missing property is false, even !=. After any error, the
+// document does not match.
 func (e *Expression) Matches(values []Value) (bool, error) {
 	b := budgetFor(values)
 	v, err := e.evaluate(&scope{values: values, budget: &b, missingIsFalse: true})
-	return err == nil && v.IsTrue(), b.Err()
+	err = cmp.Or(b.Err(), err)
+	return err == nil && v.IsTrue(), err
 }
 
 // budgetFor returns the budget for one evaluation that has no command's budget to charge. It grows with the size of the

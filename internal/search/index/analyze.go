@@ -2,6 +2,7 @@ package index
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -185,7 +186,7 @@ func (ix *Index) analyzeField(d *analyzedDoc, doc *Document, i int, position *ui
 	case schema.GeoShape:
 		d.addShape(f, i, v)
 	case schema.Vectors:
-		return checkVectors(ix.vectors[i], v)
+		return checkVectors(f.Vector, ix.vectors[i], v)
 	}
 	if f.Sortable && len(v.Texts) > 0 {
 		values := &d.Values[i]
@@ -341,12 +342,15 @@ func (d *analyzedDoc) addShape(f *schema.Field, field int, v *Value) {
 	}
 }
 
-// checkVectors returns an error if a vector of v has the wrong size for the field.
-func checkVectors(vf *VectorField, v *Value) error {
+// checkVectors returns an error if a vector of v has the wrong size for the field, or is not finite.
+func checkVectors(kind *schema.Vector, vf *VectorField, v *Value) error {
 	for _, t := range v.Texts {
 		if len(t) != vf.VectorBytes {
 			return fmt.Errorf("SEARCH_VECTOR_BLOB_SIZE_MISMATCH Could not add vector with blob size %d (expected "+
 				"size %d)", len(t), vf.VectorBytes)
+		}
+		if !kind.IsFinite(t) {
+			return errors.New("SEARCH_VALUE_BAD Invalid vector: a component is infinite or NaN")
 		}
 	}
 	return nil

@@ -26,6 +26,7 @@ type Index struct {
 	operations   *OperationCounts // may be nil
 	synonyms     atomic.Pointer[schema.Synonyms]
 	synonymsHash atomic.Uint64
+	phrases      atomic.Pointer[synonymPhrases]
 	salt         atomic.Uint64 // SipHash key for document fingerprints
 	hasChinese   atomic.Bool   // set once a Chinese document was indexed
 

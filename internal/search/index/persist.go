@@ -134,7 +134,7 @@ func (ix *Index) restoreDoc(doc *Document, fingerprint uint64) bool {
 	d := newAnalyzedDoc(len(ix.schema.Fields))
 	defer d.release()
 	for i, vf := range ix.vectors {
-		if vf != nil && checkVectors(vf, &doc.Fields[i]) != nil {
+		if vf != nil && checkVectors(ix.schema.Fields[i].Vector, vf, &doc.Fields[i]) != nil {
 			return false
 		}
 	}

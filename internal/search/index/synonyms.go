@@ -1,6 +1,12 @@
 package index
 
-import "vermilion/internal/search/segment"
+import (
+	"slices"
+
+	"vermilion/internal/search/analysis"
+	"vermilion/internal/search/schema"
+	"vermilion/internal/search/segment"
+)
 
 // Each occurrence of a word adds one entry (a position) to the posting list of each of the word's synonym groups. A
 // word that belongs to thousands of groups could thus multiply the size of a document. A document may therefore add at
@@ -42,4 +48,45 @@ func (ix *Index) fieldNumber(f *textField) int {
 		i++
 	}
 	return i
+}
+
+// synonymPhrases holds the synonyms that no document has as one word, because the tokenizer splits or shortens them.
+type synonymPhrases struct {
+	of      *schema.Synonyms
+	byGroup map[string][][]string
+}
+
+// SynonymPhrases returns the words of those members of a synonym group that the tokenizer does not leave whole, such as
+// l’auto. The caller must not modify the result.
+func (ix *Index) SynonymPhrases(group string) [][]string {
+	phrases, synonyms := ix.phrases.Load(), ix.synonyms.Load()
+	if phrases == nil || phrases.of != synonyms { // found on demand, so that adding a synonym stays cheap
+		phrases = &synonymPhrases{synonyms, ix.splitSynonyms(*synonyms)}
+		ix.phrases.Store(phrases)
+	}
+	return phrases.byGroup[group]
+}
+
+func (ix *Index) splitSynonyms(synonyms schema.Synonyms) map[string][][]string {
+	byGroup := map[string][][]string{}
+	var tokenizer analysis.Tokenizer
+	for synonym, groups := range synonyms.All() {
+		var words []string
+		tokenizer.Reset([]byte(synonym), "", ix.schema.Analysis)
+		for word := tokenizer.Next(); word != nil; word = tokenizer.Next() {
+			if !ix.IsStopWord(word) {
+				words = append(words, string(word))
+			}
+		}
+		if len(words) == 0 || words[0] == synonym {
+			continue
+		}
+		for _, group := range groups {
+			byGroup[group] = append(byGroup[group], words)
+		}
+	}
+	for _, phrases := range byGroup { // a fixed order makes the floating-point sum of the scores deterministic
+		slices.SortFunc(phrases, slices.Compare)
+	}
+	return byGroup
 }

@@ -29,13 +29,31 @@ func (p *parser) text() (Node, error) {
 	if t.text == "" {
 		return p.newTerm(""), nil
 	}
-	return allOf(p.appendTerms(nil, p.split(t.text))), nil
+	return allOf(p.appendWord(nil, t.text)), nil
 }
 
 func (p *parser) newTerm(text string) *Term {
 	term := &Term{Attributes: defaultAttributes(), Text: text}
 	term.ordinal = p.tokensRead - 1 // the token before the lookahead
 	return term
+}
+
+// appendWord appends the terms for a word of the query, which the tokenizer may split. If it is a synonym as a whole,
+// such as l’auto, the other members of its groups match too.
+func (p *parser) appendWord(nodes []Node, text string) []Node {
+	words := p.split(text)
+	if p.Schema.Synonyms.Len() == 0 {
+		return p.appendTerms(nodes, words)
+	}
+	whole := p.normalize(unescape(text))
+	if len(words) == 0 || words[0] == whole || p.Schema.Synonyms.Groups([]byte(whole)) == nil {
+		return p.appendTerms(nodes, words)
+	}
+	parts := allOf(p.appendTerms(nil, words))
+	if parts == nil {
+		return append(nodes, p.newTerm(whole))
+	}
+	return append(nodes, &Or{defaultAttributes(), []Node{parts, p.newTerm(whole)}})
 }
 
 // appendTerms appends a Term for each word that is not a stop word.
@@ -119,7 +137,7 @@ func (p *parser) textDialect1() (Node, error) {
 		if t.kind == number {
 			terms = append(terms, p.wholeTerm(t.text, false))
 		} else {
-			terms = p.appendTerms(terms, p.split(t.text))
+			terms = p.appendWord(terms, t.text)
 		}
 	}
 	return allOf(terms), nil

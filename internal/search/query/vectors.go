@@ -120,13 +120,20 @@ func (p *parser) knnOptions(n *KNN) error {
 	return p.expect(closeBracket)
 }
 
-// resolve checks the size of the query vector, and parses s.Settings into the other fields of s. isRange is true for a
+// ErrNotFinite is the error for a query vector that has no distance to any other.
+const ErrNotFinite = Error("SEARCH_QUERY_BAD Error parsing vector similarity query: a component of the query vector " +
+	"is infinite or NaN")
+
+// resolve checks the query vector, and parses s.Settings into the other fields of s. isRange is true for a
 // VECTOR_RANGE query. isHybrid is true for a KNN query that has a filter.
 func (s *VectorParams) resolve(v *schema.Vector, vector []byte, isRange, isHybrid bool) error {
 	if size := v.Dim * elementSizes[v.Type]; size != len(vector) {
 		return Error(fmt.Sprintf("SEARCH_QUERY_BAD Error parsing vector similarity query: query vector blob size "+
 			"(%d) does not match "+
 			"index's expected size (%d).", len(vector), size))
+	}
+	if !v.IsFinite(vector) {
+		return ErrNotFinite
 	}
 	for _, setting := range s.Settings {
 		if problem := s.set(v, setting, isRange, isHybrid); problem != "" {

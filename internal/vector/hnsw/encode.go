@@ -1,6 +1,7 @@
 package hnsw
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"unsafe"
@@ -45,13 +46,22 @@ func (l *layout) writeTrailer(code []byte, scale float32) {
 	}
 }
 
+// shrink is a factor that brings the norm of any finite vector within the range of a float32.
+const shrink = 0x1p-32
+
 // encodeFloats encodes a float32 vector as FP32, Q8 or BIN. scale is set only for Q8.
 func encodeFloats(dst []byte, v []float32, o *Options) (norm, scale float32) {
 	switch norm = 1; o.Metric {
 	case Angle:
 		norm = l2Norm(v)
 	case Cosine:
-		norm = float32(l2Norm64(v))
+		if norm = float32(l2Norm64(v)); norm > math.MaxFloat32 { // dividing by infinity would lose the direction
+			v = slices.Clone(v)
+			for i := range v {
+				v[i] *= shrink
+			}
+			norm = float32(l2Norm64(v))
+		}
 	}
 	switch o.Type {
 	case FP32:
@@ -106,9 +116,13 @@ func encodeHalves(dst, v []uint16, o *Options) (norm float32) {
 	for _, x := range v {
 		sum += float64(read(x)) * float64(read(x))
 	}
-	norm = float32(sqrtOrOne(sum))
+	factor := float32(1)
+	if sum > math.MaxFloat32*math.MaxFloat32 {
+		factor = shrink
+	}
+	norm = float32(sqrtOrOne(sum) * float64(factor))
 	for i, x := range v {
-		dst[i] = write(read(x) / norm)
+		dst[i] = write(read(x) * factor / norm)
 	}
 	return norm
 }
@@ -135,7 +149,14 @@ func l2Norm64[F float32 | float64](v []F) float64 {
 	for _, x := range v {
 		sum += float64(x) * float64(x)
 	}
-	return sqrtOrOne(sum)
+	if sum != 0 && !math.IsInf(sum, 0) {
+		return math.Sqrt(sum)
+	}
+	norm := 0.0 // the squares may have left the range of a float64
+	for _, x := range v {
+		norm = math.Hypot(norm, float64(x))
+	}
+	return cmp.Or(norm, 1)
 }
 
 // sqrtOrOne returns the square root of sum, or 1 if sum is 0.

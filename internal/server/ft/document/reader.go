@@ -2,7 +2,9 @@ package document
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"math"
 	"sync"
 
 	"vermilion/internal/base/budget"
@@ -128,11 +130,15 @@ func (d *Buffer) Release() { bufferPool.Put(d) }
 // Read extracts the document at a key into d. The key's stripe must be locked, and must stay locked while d is in use,
 // because d refers to the key's memory.
 //
-// isDocument is false if the key is missing or expired, has the wrong type, or fails the FILTER. An error that concerns
-// one field of the schema is a *index.FieldError.
+// isDocument is false if the key is missing or expired, has the wrong type, or does not match the FILTER. An error that
+// concerns one field of the schema is a *index.FieldError.
 func (r *Reader) Read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *Buffer) (isDocument bool, err error) {
 	e := db.Peek(k)
-	if e.IsNil() || db.Expired(w, e) {
+	wanted := entry.Hash
+	if r.schema.JSON {
+		wanted = entry.JSON
+	}
+	if e.IsNil() || e.Type() != wanted || db.Expired(w, e) {
 		return false, nil
 	}
 	if ok, err := r.matchesFilter(w, db, k); !ok {
@@ -151,18 +157,22 @@ func (r *Reader) Read(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key, d *Bu
 	}
 	d.Fields = d.Fields[:len(r.fields)]
 	d.vectorBytes = d.vectorBytes[:0]
-	switch {
-	case e.Type() == entry.Hash && !r.schema.JSON:
+	if r.schema.JSON {
+		err = r.readJSON(types.Object(db.Arena(k), e), d)
+	} else {
 		r.readHash(types.HashOf(db.Arena(k), e).AsOf(w.ElementExpiryTime()), d)
-		return true, r.checkHashQuota(d)
-	case e.Type() == entry.JSON && r.schema.JSON:
-		return true, r.readJSON(types.Object(db.Arena(k), e), d)
+		err = r.checkHashQuota(d)
 	}
-	return false, nil
+	if err == nil && math.IsInf(float64(float32(d.Score)), 0) { // the index stores a float32
+		err = errScore
+	}
+	return true, err
 }
 
-// matchesFilter reports whether a key matches the FILTER of the index, if there is one. An error means that evaluating
-// the filter exceeded a limit on work or size. Such an error counts as an indexing failure.
+var errScore = errors.New("SEARCH_VALUE_BAD The score of the document is infinite or too large")
+
+// matchesFilter reports whether a key matches the FILTER of the index, if there is one. An error means that the filter
+// cannot be evaluated for the key, and counts as an indexing failure.
 func (r *Reader) matchesFilter(w *keyspace.Worker, db *keyspace.DB, k keyspace.Key) (bool, error) {
 	if r.filter == nil {
 		return true, nil
