@@ -29,6 +29,22 @@ func settingsOf(cfg *config.Config) parameters {
 
 var defaultSettings = sync.OnceValue(func() parameters { return settingsOf(config.Defaults()) })
 
+// markParameter is among the settings of every group since version 0.1.0, whatever its value.
+const markParameter = "cache-databases"
+
+// formerDefaults holds the defaults that version 0.1.0 has changed. Earlier groups stored them as settings.
+var formerDefaults = parameters{"search-max-prefix-expansions": "200", "search-min-prefix": "2"}
+
+// initialSettings returns the settings with which a node founds a group. It leaves out the defaults, so that they
+// follow the version of the server.
+func initialSettings(cfg *config.Config) parameters {
+	values := settingsOf(cfg)
+	maps.DeleteFunc(values, func(name, value string) bool {
+		return value == defaultSettings()[name] && name != markParameter
+	})
+	return values
+}
+
 func (p *parameters) encode(e encoder) encoder {
 	encodeMap(&e, *p, e.text)
 	return e
@@ -86,6 +102,21 @@ func (s *settings) effective() parameters {
 	values := maps.Clone(defaultSettings())
 	maps.Copy(values, s.group)
 	return values
+}
+
+// upgrade returns the change that frees a group from formerDefaults, or nil if it needs none. The change also adds
+// markParameter, so that values which an operator sets later stay.
+func (s *settings) upgrade() parameters {
+	if _, isMarked := s.group[markParameter]; isMarked {
+		return nil
+	}
+	change := parameters{markParameter: defaultSettings()[markParameter]}
+	for name, value := range formerDefaults {
+		if s.group[name] == value {
+			change[name] = defaultSettings()[name]
+		}
+	}
+	return change
 }
 
 // changeTo returns those of the wanted values that differ from the group's.

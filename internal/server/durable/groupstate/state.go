@@ -68,31 +68,42 @@ func New(e *engine.Engine, lua *scripting.Scripting, node Node, clients Clients)
 // Init takes the initial state from the server, which has just read its files. The gate must be held exclusively.
 func (st *State) Init() {
 	st.users.group.access = accessOf(st.engine.Users, st.engine.Cfg.Requirepass)
-	st.settings.group = settingsOf(st.engine.Cfg)
+	st.settings.group = initialSettings(st.engine.Cfg)
 	st.initialUsersSum = xxh3.Hash(st.users.Snapshot())
 }
 
 // Start is Registry.Start. It also completes the initial settings, because the data with which this node may found the
 // group can have turned on value-compression or import-mode since Init.
 func (st *State) Start() {
+	current := initialSettings(st.engine.Cfg)
 	for _, name := range []string{"value-compression", "import-mode"} {
-		st.settings.group[name] = st.engine.Cfg.Get(name)[0].Value
+		delete(st.settings.group, name)
+		if value, isSet := current[name]; isSet {
+			st.settings.group[name] = value
+		}
 	}
 	st.engine.LeaveSettingsToGroup()
 	st.Registry.Start()
 }
 
-// Establish proposes the users and settings of a new leader if the group has none, because it is older than they are.
-// It reports whether it has. w must hold the gate exclusively.
+// Establish brings the state of an older group up to date, when this node begins to lead it. It proposes the node's
+// users and settings if the group has none, and otherwise replaces former defaults. It reports whether it has proposed
+// anything. w must hold the gate exclusively.
 func (st *State) Establish(w *keyspace.Worker) bool {
-	if st.users.exist() {
+	hasUsers, settings := st.users.exist(), st.settings.upgrade()
+	if hasUsers && settings == nil {
 		return false
 	}
-	own, settings := accessOf(st.engine.Users, st.engine.Cfg.Requirepass), settingsOf(st.engine.Cfg)
+	var err error
 	w.BeginUnit()
-	err := errors.Join(st.proposers.users.Propose(w, own.encode(nil)),
-		st.proposers.settings.Propose(w, settings.encode(nil)))
-	if err != nil {
+	if hasUsers {
+		st.engine.Log.Noticef("The settings of the Raft group now have the defaults of this version")
+	} else {
+		st.engine.Log.Noticef("The users and settings of this node are now those of the whole Raft group")
+		own := accessOf(st.engine.Users, st.engine.Cfg.Requirepass)
+		err, settings = st.proposers.users.Propose(w, own.encode(nil)), initialSettings(st.engine.Cfg)
+	}
+	if err = errors.Join(err, st.proposers.settings.Propose(w, settings.encode(nil))); err != nil {
 		panic("BUG: groupstate: the leader rejects its own record: " + err.Error())
 	}
 	w.EndUnit()

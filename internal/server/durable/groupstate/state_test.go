@@ -291,3 +291,29 @@ func FuzzKinds(f *testing.F) {
 		}
 	})
 }
+
+func TestGroupStoresOnlyChangedSettings(t *testing.T) {
+	n := newLeader(t, "timeout 5", "search-min-prefix 2")
+	want := parameters{"timeout": "5", "search-min-prefix": "2", markParameter: ""}
+	if !maps.Equal(n.settings.group, want) || n.settings.upgrade() != nil {
+		t.Errorf("the group has %v, and would change %v", n.settings.group, n.settings.upgrade())
+	}
+}
+
+func TestLeaderReplacesFormerDefaults(t *testing.T) {
+	n := newLeader(t)
+	establish := func() (proposed bool) {
+		n.worker.Exclusively(func() { proposed = n.Establish(n.worker) })
+		return proposed
+	}
+	old := parameters{"search-max-prefix-expansions": "200", "search-min-prefix": "3"}
+	n.call(n.users.Restore, n.users.Snapshot())
+	n.call(n.settings.Restore, old.encode(nil))
+	if cfg := n.engine.Cfg; !establish() || cfg.SearchMaxPrefixExpansions != 1<<31-1 || cfg.SearchMinPrefix != 3 {
+		t.Errorf("the group has %v", n.settings.group)
+	}
+	n.call(n.settings.Apply, old.encode(nil))
+	if establish() || n.engine.Cfg.SearchMaxPrefixExpansions != 200 {
+		t.Errorf("a limit that was set after the upgrade is gone: %v", n.settings.group)
+	}
+}

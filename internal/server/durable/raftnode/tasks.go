@@ -173,7 +173,6 @@ func (g *Group) lead(ctx context.Context, t *tenure, clock int64) {
 	g.space.RestartStaleScans(true)
 	g.engine.Become(engine.Role{})
 	if g.Shared.Establish(w) {
-		g.log.Noticef("The users and settings of this node are now those of the whole Raft group")
 		signal(g.leaderLog.wake)
 	}
 	g.updateConditions()
