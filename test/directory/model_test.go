@@ -62,11 +62,13 @@ type files struct {
 
 // recent is what has happened to a directory since the last start.
 type recent struct {
-	known      snapshot // the last that the server has recorded
-	tampered   bool     // a file has been put in place or removed, or may look so
-	isPlaced   bool     // dump.rdb has been put in place
-	isTouched  bool
-	isUnpacked bool
+	known    snapshot // the last that the server has recorded
+	tampered bool     // a file has been put in place or removed
+	isPlaced bool     // dump.rdb has been put in place
+	// isAmbiguous is set once a touched or overwritten dump.rdb has been read, after which both look the same.
+	isAmbiguous bool
+	isTouched   bool
+	isUnpacked  bool
 }
 
 type choice int
@@ -93,7 +95,7 @@ func (m *model) start() (want data, mayRefuse bool) {
 	d := &m.dir
 	d.isUnrelated = d.hasAOF && (d.isUnrelated || d.wanted == bySetting)
 	usesAOF := d.hasAOF && (d.wanted == theAOF || (d.isUnrelated && m.appendOnly))
-	m.isRunning, m.live, mayRefuse = true, d.journal, d.tampered
+	m.isRunning, m.live, mayRefuse = true, d.journal, d.tampered || d.isAmbiguous
 	d.recent = recent{known: d.rdb}
 	if usesAOF {
 		m.live = d.aof
@@ -177,7 +179,7 @@ func (m *model) apply(a action) {
 	case touch:
 		d.isTouched = !m.isRunning
 	case backUp, pack:
-		d.tampered = d.tampered || d.isTouched // once it has been read, a touched file looks like an overwritten one
+		d.isAmbiguous = d.isAmbiguous || d.isTouched || (d.isPlaced && d.rdb == d.known)
 		if a == pack {
 			m.archive = *d
 		} else {

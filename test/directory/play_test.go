@@ -25,11 +25,12 @@ type machine interface {
 	pause()
 }
 
-// An outcome is how a sequence has ended. A higher one is better.
+// An outcome is how a sequence has ended.
 type outcome struct {
-	starts    int // that have given the intended data
-	isRefusal bool
-	fault     string // empty if the model allows the outcome
+	starts      int // that have given the intended data
+	isRefusal   bool
+	isAmbiguous bool   // see recent
+	fault       string // empty if the model allows the outcome
 }
 
 // play runs the prologue and a sequence, and then restarts the server, after a kill if it is running. It ends at the
@@ -41,6 +42,7 @@ func play(on machine, p profile, sequence []action) (result outcome) {
 		if !m.hasSaveRules {
 			options = append(options, "--save", "")
 		}
+		result.isAmbiguous = m.dir.isAmbiguous
 		want, mayRefuse := m.start()
 		if result.isRefusal = !on.start(options...); result.isRefusal && !mayRefuse {
 			result.fault = "the server refuses to start"

@@ -59,7 +59,8 @@ func compare(t *testing.T, servers []oracle.Binary, p profile, sequence []action
 		t.Error(ours.fault)
 	}
 	for i, other := range results {
-		if other.starts > results[0].starts {
+		// Where two sequences leave the same files, a server that guesses is right for one of them.
+		if other.starts > results[0].starts && !results[0].isAmbiguous {
 			t.Errorf("%s ends better", servers[i].Name)
 		}
 	}

@@ -46,7 +46,8 @@ func (f file) isTouched() bool { return f.accessed == f.ModTime && f.accessed !=
 // isOverwritten reports whether the modification time comes from a write. Once the file has been read, neither this nor
 // isTouched can tell.
 func (f file) isOverwritten() bool {
-	return f.accessed != 0 && (f.accessed < f.ModTime || f.accessed == f.Born)
+	isUnpacked := f.ModTime < f.Born
+	return f.accessed != 0 && !isUnpacked && (f.accessed < f.ModTime || f.accessed == f.Born)
 }
 
 func (d *Dir) list(own file, preload string) listing {

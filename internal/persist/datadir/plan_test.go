@@ -52,6 +52,12 @@ func TestDecideAfterACrash(t *testing.T) {
 			func(_ *record, l *listing) { l.rdb.ModTime, l.rdb.accessed = at(200), at(300) },
 			[]int{asLeft, restore}, []int{asLeft, restore}, Crashed,
 		},
+		"touch or cp, and tar": {
+			func(_ *record, l *listing) {
+				l.record.Born, l.rdb.Born, l.rdb.accessed, l.rdb.ModTime = at(300), at(300), at(300), at(200)
+			},
+			[]int{asLeft, restore}, []int{asLeft, restore}, Restored,
+		},
 		"cp of other bytes": {func(_ *record, l *listing) { download(l, 200) }, []int{restore}, []int{restore}, Restored},
 		"mv of an old file": {
 			func(_ *record, l *listing) { download(l, 50); l.rdb.changed = at(200) },
