@@ -71,10 +71,16 @@ func (w *Worker) recordUnkeyedChange(offset int64) {
 }
 
 // TakeDependency returns the log offset that must be durable before the worker's replies may be sent: that of its own
-// changes and of all changes that it may have seen, since the previous call. The result may be EndOfLog.
+// changes and of all changes that it may have seen, since the previous call. The result may be EndOfLog. Without
+// TrackDependencies, only its own changes count.
 func (w *Worker) TakeDependency() (offset int64) {
+	hasLogged := w.buffer.hasLogged
+	w.buffer.hasLogged = false
 	if w.s.changeOffsets == nil {
-		return EndOfLog
+		if hasLogged {
+			return EndOfLog
+		}
+		return 0
 	}
 	w.Commit()
 	offset = max(w.Observed, w.buffer.committed)

@@ -20,6 +20,9 @@ type Hooks struct {
 	// must get them; see write_buffer.go. It may be called by another worker, and must not retain r. It returns
 	// the log offset that must be durable for the units to survive a crash, or 0 if there is none.
 	Commit func(r *Record) (offset int64)
+	// TakesPieces allows a large unit to reach Commit in pieces, while the gate is held exclusively. Each piece begins
+	// with MULTI, and only the last one ends with EXEC.
+	TakesPieces bool
 	// Notify receives keyspace events (notify-keyspace-events), including "new" for each created key.
 	Notify func(w *Worker, class config.NotifyFlags, event string, db int, key []byte)
 	// NotifyElements receives the keyspace events that concern elements of a value, with the names of the elements. The

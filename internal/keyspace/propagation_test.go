@@ -74,7 +74,7 @@ func TestUnitsAreFramed(t *testing.T) {
 		if got, want := strings.Join(*log, "|"), strings.TrimSuffix(test.want, "|"); got != want {
 			t.Errorf("%s: got %.100s, want %.100s", name, got, want)
 		}
-		if w.unit.open || len(w.unit.records) != 0 || cap(w.unit.text) > maxRetainedUnitBytes {
+		if w.unit.open || len(w.unit.records) != 0 || w.unit.args.Memory() > maxRetainedUnitBytes {
 			t.Errorf("%s: the unit is still open, not empty, or retains a large buffer", name)
 		}
 	}

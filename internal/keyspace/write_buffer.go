@@ -29,17 +29,35 @@ type writeBuffer struct {
 	committed int64
 
 	// Only the worker's owner uses these fields.
-	pending bool        // the buffer may be nonempty
-	locked  []keyBucket // the keys that the worker has locked individually; empty while nothing is propagated
+	pending   bool        // the buffer may be nonempty
+	hasLogged bool        // since the last TakeDependency
+	locked    []keyBucket // the keys that the worker has locked individually; empty while nothing is propagated
 }
 
-// Record is the buffer in which Hooks.Log serializes commands until they are committed. It holds only whole units.
+// Record is the buffer in which Hooks.Log serializes commands until they are committed. It holds whole units, or a
+// piece of one; see Hooks.TakesPieces.
 type Record struct {
-	Text     []byte // the serialized commands, back to back
+	Text     []byte // the serialized commands, back to back, without the arguments in Borrowed
 	Commands []RecordEntry
+	// Borrowed are arguments that have not been copied. A Record that has any is committed while they are still valid.
+	Borrowed []Borrowed
+	// FromMaster is set if the last command applies a master's stream.
+	FromMaster bool
 	// ReplicatedBytes is the total size of the commands that the worker has logged for replicas, excluding SELECT. Only
 	// the worker's owner uses it.
 	ReplicatedBytes int64
+}
+
+// Borrowed is an argument that belongs at the offset At of Record.Text.
+type Borrowed struct {
+	At   int
+	Data []byte
+}
+
+// ShouldBorrow reports whether an argument is long enough to go into Borrowed. That is a matter of cost: for a short
+// one, an early commit is dearer than the copy.
+func (r *Record) ShouldBorrow(arg []byte) bool {
+	return len(arg) >= 256 && (len(arg) >= maxBufferedBytes/4 || len(r.Text) >= maxBufferedBytes)
 }
 
 // RecordEntry describes one command in a Record.
@@ -130,7 +148,8 @@ func (w *Worker) beginRecord() { w.buffer.mu.Lock() }
 // the buffer.
 func (w *Worker) endRecord() {
 	b := &w.buffer
-	b.pending = len(b.locked) != 0 && len(w.Record.Text) < maxBufferedBytes
+	b.pending = len(b.locked) != 0 && len(w.Record.Text) < maxBufferedBytes && len(w.Record.Borrowed) == 0
+	b.hasLogged = true
 	if w.s.changeOffsets != nil {
 		for _, m := range b.locked {
 			b.hashes = append(b.hashes, m.hash)
@@ -182,7 +201,8 @@ func (w *Worker) commitLocked(caller *Worker) (offset int64) {
 		caller.Stats.Commits++
 		offset = w.s.Hooks.Commit(r)
 		b.committed = max(b.committed, offset)
-		r.Text, r.Commands = r.Text[:0], r.Commands[:0]
+		clear(r.Borrowed)
+		r.Text, r.Commands, r.Borrowed = r.Text[:0], r.Commands[:0], r.Borrowed[:0]
 	}
 	for _, hash := range b.hashes {
 		raise(w.s.changeOffsets.ofKey(hash), offset)
@@ -192,7 +212,7 @@ func (w *Worker) commitLocked(caller *Worker) (offset int64) {
 		b.hashes = nil
 	}
 	if cap(r.Text) > maxRetainedUnitBytes {
-		r.Text, r.Commands = nil, nil
+		r.Text, r.Commands, r.Borrowed = nil, nil, nil
 	}
 	for _, bucket := range b.buckets {
 		bucket.Store(nil)

@@ -235,6 +235,12 @@ func (srv *Server) startLoops() (err error) {
 		},
 	}
 	options.LeaveThread = func(l *netpoll.Loop) bool { return srv.scripts.StopCoroutine(srv.Loops[l.Index]) }
+	options.MayBlock, options.Replaced = srv.StoreJournal, func(l *netpoll.Loop) (release func()) {
+		if journal := srv.Changes.JournalWriter(); journal != nil {
+			journal.AvoidRing()
+		}
+		return srv.scripts.AbandonCoroutine(srv.Loops[l.Index])
+	}
 	srv.Poll, err = netpoll.New(len(srv.Loops), srv, options)
 	if err != nil {
 		return err

@@ -68,7 +68,7 @@ func TestRemovingTheJournalRemovesItsBase(t *testing.T) {
 		s.do("SET a 1", "SAVE", "DEL a")
 		s.outgrowJournal()
 		s.Kill()
-		for _, name := range s.wantFiles("dump.rdb.journal.*", 2) {
+		for _, name := range s.wantFiles("dump.rdb.journal.*", 3) {
 			s.Remove(name)
 		}
 		s.Start()

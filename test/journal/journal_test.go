@@ -2,7 +2,6 @@ package journal
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -130,7 +129,9 @@ func TestRemovingThePartsDiscardsTheJournal(t *testing.T) {
 	play(t, "", func(s server, _ *world.World) {
 		s.do("SET a 1", "SAVE", "DEL a")
 		s.Kill()
-		s.Remove(s.wantFiles("dump.rdb.journal.*", 1)[0])
+		for _, name := range s.Glob("dump.rdb.journal.*") {
+			s.Remove(name)
+		}
 		s.Start()
 		s.wantKeys("a")
 	})
@@ -148,8 +149,9 @@ func TestCopyOfCrashedDirectoryHasAllWrites(t *testing.T) {
 func TestDamagedJournalGivesAPrefix(t *testing.T) {
 	play(t, "", func(s server, _ *world.World) {
 		s.do("SET a first", "SET b second", "SET c third")
+		time.Sleep(time.Second)
 		s.Kill()
-		part := s.wantFiles("dump.rdb.journal.*", 1)[0]
+		part := s.wantFiles("dump.rdb.journal.?", 1)[0]
 		s.WriteFile(part, strings.Replace(s.ReadFile(part), "second", "\x00\x00\x00\x00\x00\x00", 1))
 		s.Start()
 		s.wantKeys("a")
@@ -314,7 +316,7 @@ func TestCommandsThatAreHiddenFromClients(t *testing.T) {
 }
 
 func TestWriteRenewsAJournalThatHasLostAFile(t *testing.T) {
-	for pattern, status := range map[string]string{"dump.rdb": "err", "dump.rdb.state": "ok", "dump.rdb.journal.*": "err"} {
+	for pattern, status := range map[string]string{"dump.rdb": "err", "dump.rdb.state": "ok", "dump.rdb.journal.?": "err"} {
 		t.Run(pattern, func(t *testing.T) {
 			play(t, "", func(s server, _ *world.World) {
 				s.do("SET a 1", "SAVE")
@@ -449,19 +451,9 @@ func TestFailedSyncEndsThePart(t *testing.T) {
 	})
 }
 
-// slowDown makes some operations on the journal take a minute.
-func (s server) slowDown(slow ...faulty.Op) {
-	s.OnDisk(func(op faulty.Op, name string) error {
-		if slices.Contains(slow, op) && strings.Contains(name, "journal") {
-			time.Sleep(time.Minute)
-		}
-		return nil
-	})
-}
-
 func TestSlowSyncLosesNothingAndDelaysNobody(t *testing.T) {
 	play(t, "", func(s server, _ *world.World) {
-		s.slowDown(faulty.Sync)
+		s.slowDown(time.Minute, faulty.Sync)
 		var keys []string
 		for i := range 50 {
 			keys = append(keys, fmt.Sprint(i))
@@ -481,17 +473,17 @@ func TestSlowSyncLosesNothingAndDelaysNobody(t *testing.T) {
 
 func TestDiskThatHangsDelaysClientsOnlyBriefly(t *testing.T) {
 	play(t, "", func(s server, _ *world.World) {
-		s.slowDown(faulty.Sync)
+		s.slowDown(time.Minute, faulty.Sync)
 		s.set("filler")
 		time.Sleep(2 * time.Second)
-		s.slowDown(faulty.Sync, faulty.Write)
+		s.slowDown(time.Minute, faulty.Sync, faulty.Write)
 		began := time.Now()
 		s.fill(100 << 10)
 		if time.Since(began) > time.Second {
 			s.t.Fatalf("the writes took %v", time.Since(began))
 		}
 		s.set("a")
-		s.wantInfo("journal_last_write_status", "err")
+		s.AwaitInfo("journal_last_write_status", "err")
 		s.OnDisk(nil)
 		s.AwaitInfo("journal_active", "1")
 		s.crash()

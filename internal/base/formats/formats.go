@@ -55,10 +55,11 @@ var (
 	//	2*  JSON, which also names the data files, and records a shutdown.
 	CrashRecord = Format{"crash record", 2}
 
-	// Journal is the files dump.rdb.journal.N, which package journal describes. Its number is in their first write.
+	// Journal is the files dump.rdb.journal.N, which package journal describes. Its number is in their first frame.
 	//
 	//	1   The commands of an AOF, with the annotations CRC and JOURNAL.
-	Journal = Format{"journal", 1}
+	//	2   Checksums that continue one another, unfinished frames, the ring, and a replica's annotation POSITION.
+	Journal = Format{"journal", 2}
 
 	// State is the file dump.rdb.state, which package datadir describes. Its number is the first field.
 	//

@@ -75,6 +75,8 @@ type File interface {
 	// Lock takes an advisory lock on the file or directory until it is closed. It returns ErrLocked instead of waiting.
 	// On NFS, other machines see only the lock of a regular file that is open for writing.
 	Lock() error
+	// Map gives an empty file, which is open for reading and writing, a size. If it succeeds, the result owns the file.
+	Map(size int64) (Mapping, error)
 }
 
 // OS is the operating system's file system.

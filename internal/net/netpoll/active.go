@@ -125,9 +125,13 @@ func (p *Poll) Active() int {
 // stalled, the other loops serve new connections.
 const stalledAfter = 50 * time.Millisecond
 
-// CheckStalled lets the other loops serve new connections while the first loop is stalled. It should be called a few
-// times per second, from a goroutine that is not a loop.
+// CheckStalled lets the other loops serve new connections while the first loop is stalled, and replaces a goroutine
+// that is blocked in the work of Options.MayBlock. It should be called a few times per second, from a goroutine that is
+// not a loop.
 func (p *Poll) CheckStalled() {
+	for _, l := range p.loops {
+		l.watchBlocking()
+	}
 	a, l := &p.activity, p.loops[0]
 	if a.all.Load() || a.stalled.Load() || l.Asleep() {
 		return

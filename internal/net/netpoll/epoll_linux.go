@@ -433,6 +433,7 @@ func (f *fdConn) send() {
 			f.drain()
 			return
 		}
+		f.updateEvents() // Loop.HoldOutput may have taken the backlog back
 	} else if n, ok := f.write(out); !ok {
 		return
 	} else {

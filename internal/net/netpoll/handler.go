@@ -148,6 +148,13 @@ type Options struct {
 	// its thread.
 	LeaveThread func(l *Loop) bool
 
+	// MayBlock, if set, is called before Handler.Flush, except in a turn that ends early because it has much output. It
+	// returns work that may wait for a disk, or nil. The work must not use the loop, because if Poll.CheckStalled finds
+	// it blocked, a new goroutine takes the loop over. That one first calls Replaced, whose result the former goroutine
+	// calls before it ends, to release what is bound to its thread.
+	MayBlock func(l *Loop) (work func())
+	Replaced func(l *Loop) (release func())
+
 	// Portable selects the goroutine-based transport even where epoll is available.
 	Portable bool
 	// Net opens the TCP listeners of the portable transport and of TLS, and resolves host names. nil means network.OS.

@@ -64,15 +64,22 @@ func (h *heldOutput) drop() {
 	}
 }
 
-// HoldOutput makes the loop hold output from now on, and releases the output whose offset is at most durable. end is
-// the current end of the log. It must never decrease. durable may: the handler passes 0 while it must not send
-// anything that depends on the log.
+// HoldOutput makes the loop hold output from this turn on, and releases the output whose offset is at most durable.
+// end is the current end of the log. It must not decrease while output is held. durable may: the handler passes 0 while
+// it must not send anything that depends on the log.
 //
 // The handler must call HoldOutput at the end of each Handler.Flush, until StopHolding succeeds. While output is held,
 // it must also cause a turn whenever more of the log has become durable, for example with Post.
 func (l *Loop) HoldOutput(end, durable int64) {
 	h := &l.holds
-	h.enabled = true
+	if !h.enabled {
+		h.enabled = true
+		for _, c := range l.dirty { // a long reply of this turn is in the backlog already
+			if !c.closed && c.backlog.size != 0 && min(c.awaitedOffset(), end) > durable {
+				c.backlog.moveTo(c.queue())
+			}
+		}
+	}
 	h.end = end
 	h.durable = durable
 	h.conns = slices.DeleteFunc(h.conns, func(c *Conn) bool {

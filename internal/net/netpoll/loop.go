@@ -57,7 +57,8 @@ type Loop struct {
 	deferred        []*Conn // low-priority connections whose input is due for delivery
 	servingDeferred bool    // deliverDeferred is running
 
-	holds holds
+	holds    holds
+	blocking blocking
 
 	sent []*Conn // connections whose WhenSent callback is due
 
@@ -169,9 +170,8 @@ func (l *Loop) Conns(yield func(*Conn) bool) {
 	}
 }
 
-// run is the main loop. It returns once the loop has stopped.
+// run is the main loop. It returns once the loop has stopped, or another goroutine has taken it over.
 func (l *Loop) run() {
-	l.nextTick = time.Now().Add(l.poll.opts.Period)
 	for {
 		var began time.Time
 		// Measure the time spent on normal-priority connections, which deliverDeferred needs. wait does not block while
@@ -198,13 +198,21 @@ func (l *Loop) run() {
 			}
 			l.deliverDeferred(normalTime)
 		}
-		l.endTurn()
-		l.tick() // after endTurn, so that Tick sees unsent output only if a peer reads slowly
-		if !l.deadline.IsZero() && l.stopped() {
-			break
+		if !l.callBlocking() || !l.finishTurn() {
+			return
 		}
 	}
+}
+
+// finishTurn is the last step of a turn. It reports whether the loop goes on.
+func (l *Loop) finishTurn() bool {
+	l.endTurn()
+	l.tick() // after endTurn, so that Tick sees unsent output only if a peer reads slowly
+	if l.deadline.IsZero() || !l.stopped() {
+		return true
+	}
 	l.end()
+	return false
 }
 
 // callWhenSent runs the WhenSent callbacks of the connections that have sent all their output.

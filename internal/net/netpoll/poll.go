@@ -76,7 +76,9 @@ func New(n int, h Handler, opts Options) (*Poll, error) {
 	for _, l := range p.loops {
 		p.done.Go(func() {
 			defer crash.Guard()
+			l.blocking.farewell.Store(new(make(chan func(), 1)))
 			l.waiter.begin()
+			l.nextTick = time.Now().Add(opts.Period)
 			l.run()
 		})
 	}

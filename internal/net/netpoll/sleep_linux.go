@@ -199,6 +199,9 @@ func (t *threadTimer) start() {
 	runtime.LockOSThread()
 	thread, _, _ := syscall.RawSyscall(unix.SYS_GETTID, 0, 0, 0)
 	t.mu.Lock()
+	if t.thread != 0 { // the loop has been taken over
+		t.base += threadTime(t.thread)
+	}
 	t.thread = int(thread)
 	t.base -= threadTime(t.thread)
 	t.mu.Unlock()

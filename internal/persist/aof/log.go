@@ -2,15 +2,16 @@ package aof
 
 import (
 	"errors"
-	"io"
 	"io/fs"
 	"math"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"vermilion/internal/base/crash"
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/config"
 )
@@ -45,21 +46,13 @@ const (
 	maxQuickWrite     = 1 << 20 // the most bytes that Flush writes on an event loop, which takes under a millisecond
 )
 
-// An Output is what a Log writes to. Each Write has whole records, and Sync may run at the same time. Only a fsys.File
-// may report a short write.
-type Output interface {
-	io.WriteCloser
-	Sync() error
-}
-
-// Log appends to the last incremental (incr) file of a Set, or to the Output of NewEagerLog. It is safe for concurrent
-// use. It runs two goroutines: the writer goroutine writes the buffered records, and the syncing goroutine runs
-// background jobs such as fsync.
+// Log appends to the last incremental (incr) file of a Set. It is safe for concurrent use. It runs two goroutines: the
+// writer goroutine writes the buffered records, and the syncing goroutine runs background jobs such as fsync.
 //
 // A position is the number of bytes appended since the Log was opened, including timestamp annotations. Positions are
 // meaningful only relative to each other.
 type Log struct {
-	set       *Set // nil in an eager log
+	set       *Set
 	logf      func(level logfile.Level, format string, args ...any)
 	notify    func()
 	onFailing func(failing bool) // LogOptions.Failing
@@ -81,7 +74,7 @@ type Log struct {
 	written        int64  // position of the end of the file
 	synced         int64  // position up to which the file has been fsynced
 	awaited        int64  // position that must be written before replies are sent; not used with appendfsync always
-	file           Output
+	file           fsys.File
 	size           int64    // size of file
 	earlierSize    int64    // total size of the AOF files that precede file
 	busy           bool     // a goroutine is writing to the file without holding mu
@@ -110,8 +103,6 @@ type Log struct {
 	syncErr     error // error of the first failed sync, or nil; never cleared
 	fatal       *FatalError
 
-	stall stallDetector // used only by an eager log
-
 	missingFile string // an AOF file that was missing at the last check, or ""
 
 	jobs    []job // queue of the syncing goroutine
@@ -123,7 +114,7 @@ type Log struct {
 // to the position upTo. If closeFile is set, the task is to close the file. If checkFiles is set, it is to check that
 // all AOF files still exist.
 type job struct {
-	file       Output
+	file       fsys.File
 	upTo       int64
 	closeFile  bool
 	checkFiles bool
@@ -140,14 +131,10 @@ type FatalError struct {
 func (e *FatalError) Error() string { return e.Text }
 func (e *FatalError) Unwrap() error { return e.Err }
 
-func newLog(s *Set, opt LogOptions, f Output) *Log {
+func newLog(s *Set, opt LogOptions, f fsys.File) *Log {
 	l := &Log{
-		set: s, notify: opt.Notify, onFailing: opt.Failing, Settings: opt.Settings, file: f,
+		set: s, logf: s.Logf, notify: opt.Notify, onFailing: opt.Failing, Settings: opt.Settings, file: f,
 		now: opt.Now.Unix(), lastTick: opt.Now, lastSync: opt.Now,
-	}
-	l.logf = func(logfile.Level, string, ...any) {}
-	if s != nil {
-		l.logf = s.Logf
 	}
 	l.maxBuffer = opt.MaxBuffer
 	if l.maxBuffer == 0 {
@@ -173,13 +160,13 @@ func (l *Log) start() {
 	go crash.Guarded(l.runSyncer)()
 }
 
-// Append copies a record, which is one or more complete RESP commands, into the buffer and returns the position of its
-// end. The record is written by the next Flush or Tick. Records are written in the order of the calls, so the caller
-// must still hold the lock under which it made the recorded change. Append blocks only while the buffer is full and the
-// disk has not reported an error.
+// Append copies a record, which is one or more complete RESP commands in any pieces, into the buffer and returns the
+// position of its end. The record is written by the next Flush or Tick. Records are written in the order of the calls,
+// so the caller must still hold the lock under which it made the recorded change. Append blocks only while the buffer
+// is full and the disk has not reported an error.
 //
 // The first record after BeginRewrite starts a new file, so it must begin with a SELECT command.
-func (l *Log) Append(record []byte) (position int64) {
+func (l *Log) Append(pieces ...[]byte) (position int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for len(l.buf)+l.inflight >= l.maxBuffer && l.writeErr == nil && l.fatal == nil && !l.closing {
@@ -194,8 +181,15 @@ func (l *Log) Append(record []byte) (position int64) {
 		l.buf = append(l.buf, '\r', '\n')
 		l.appended += int64(len(l.buf) - prevLen)
 	}
-	l.buf = append(l.buf, record...)
-	l.appended += int64(len(record))
+	size := 0
+	for _, p := range pieces {
+		size += len(p)
+	}
+	l.buf = slices.Grow(l.buf, size)
+	for _, p := range pieces {
+		l.buf = append(l.buf, p...)
+	}
+	l.appended += int64(size)
 	l.updateAcked()
 	return l.appended
 }
@@ -246,9 +240,7 @@ func (l *Log) writeDirectly() {
 func (l *Log) Tick(now time.Time, interval time.Duration) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.isEager() {
-		l.detectStall(now)
-	} else if now.Unix() > l.now && len(l.jobs) == 0 && !l.rewriting {
+	if now.Unix() > l.now && len(l.jobs) == 0 && !l.rewriting {
 		l.addJob(job{checkFiles: true})
 	}
 	l.now = now.Unix()
@@ -297,9 +289,6 @@ func (l *Log) Synced() int64 {
 
 // updateAcked recomputes the value that Acked returns. The caller must hold mu.
 func (l *Log) updateAcked() {
-	if l.isEager() {
-		l.awaited = l.appended
-	}
 	switch {
 	case l.Fsync != config.FsyncAlways && l.written >= l.awaited:
 		l.acked.Store(math.MaxInt64)

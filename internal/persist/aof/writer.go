@@ -51,7 +51,7 @@ func (l *Log) mayWrite() bool {
 	if l.fatal != nil || (l.writeErr != nil && l.tick < l.retryTick) {
 		return false
 	}
-	if l.Fsync != config.FsyncEverysec || l.syncing == 0 || l.draining > 0 || l.isEager() {
+	if l.Fsync != config.FsyncEverysec || l.syncing == 0 || l.draining > 0 {
 		return true
 	}
 	if l.postponedSince == 0 {
@@ -143,12 +143,12 @@ func (l *Log) write(n int) {
 	var nWritten int
 	var err, truncErr error
 	if torn {
-		nWritten, err = resumeWrite(file.(fsys.File), size, data)
+		nWritten, err = resumeWrite(file, size, data)
 	} else {
 		nWritten, err = file.Write(data)
 	}
 	if err != nil && nWritten > 0 {
-		truncErr = undoShortWrite(file.(fsys.File), int64(nWritten))
+		truncErr = undoShortWrite(file, int64(nWritten))
 	}
 	l.mu.Lock()
 	l.inflight, l.postponedSince = 0, 0
@@ -228,16 +228,13 @@ func (l *Log) writeFailed(err error, nWritten, n int, truncErr error) {
 // syncFile syncs file, which holds the log up to the position upTo, and any pending directory changes. It releases mu
 // in the meantime. After one failure it fails for good, because a later fsync would not report the pages that the
 // kernel has dropped.
-func (l *Log) syncFile(file Output, upTo int64) error {
+func (l *Log) syncFile(file fsys.File, upTo int64) error {
 	if err := l.awaitSync(); err != nil {
 		return err
 	}
 	l.inSync = true
 	l.mu.Unlock()
-	var err error
-	if !l.isEager() {
-		err = l.set.syncDir()
-	}
+	err := l.set.syncDir()
 	if err == nil {
 		err = file.Sync()
 	}

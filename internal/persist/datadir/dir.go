@@ -74,6 +74,7 @@ func (d *Dir) claim() error {
 		d.stored = record{}
 	}
 	if !d.ownsJournal {
+		_ = d.Settle(0, endOfJournal) // otherwise the rings are kept too
 		paths, err := d.List(0, endOfJournal)
 		if err = errors.Join(err, d.setAside(notContinued, d.FS.Rename, paths...)); err != nil {
 			return err

@@ -158,6 +158,7 @@ func (d *Dir) tidyJournal(p Plan, replayed []journal.Part) error {
 	if err := d.Remove(0, p.Journal.Part); err != nil {
 		d.warnf("Can't remove an outdated part of the journal: %v", err)
 	}
+	_ = d.Settle(0, endOfJournal) // otherwise the rings stay with their parts
 	for _, part := range replayed {
 		if part.Damaged {
 			why := fmt.Sprintf("is damaged after %d bytes, so the rest was not replayed", part.Size)

@@ -2,10 +2,11 @@ package journal
 
 import (
 	"fmt"
+	"hash/crc32"
+	"math"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/net/resp"
@@ -22,18 +23,22 @@ func check(t *testing.T, err error) {
 	}
 }
 
+func newWriter(files Files) *Writer { return NewWriter(files, start, 0, Options{Notify: func() {}}) }
+
+func set(key string) []byte { return resp.AppendCommand(nil, "SET", key) }
+
 // write writes a journal with the commands "SET key", and a new part in place of each "|".
 func write(t *testing.T, keys ...string) (Files, *faulty.FS) {
 	t.Helper()
 	disk := faulty.New(1)
 	files := Files{disk, "/dump.rdb"}
-	w := NewWriter(files, start, 0, time.Now())
+	w := newWriter(files)
 	for _, key := range keys {
 		if key == "|" {
 			w.Cut()
 			continue
 		}
-		w.Append(resp.AppendCommandArgs(nil, [][]byte{[]byte("SET"), []byte(key)}))
+		w.Append(false, set(key))
 		w.AwaitWritten()
 	}
 	check(t, w.Close())
@@ -42,7 +47,7 @@ func write(t *testing.T, keys ...string) (Files, *faulty.FS) {
 
 func replay(t *testing.T, files Files, from Position) (keys []string) {
 	t.Helper()
-	parts, err := files.Find(from)
+	parts, err := files.Find(from, math.MaxInt64)
 	check(t, err)
 	for _, part := range parts {
 		check(t, files.Replay(part, &aof.Handler{
@@ -67,6 +72,9 @@ func TestReplayFromEachPart(t *testing.T) {
 	if got := replay(t, files, Position{start.ID + 1, start.Part}); got != nil {
 		t.Errorf("another journal has the commands %.10q", got)
 	}
+	if parts, err := files.Find(start, start.Part+1); err != nil || len(parts) != 2 {
+		t.Errorf("up to the second part: got %v, %v", parts, err)
+	}
 }
 
 // Whatever a power failure does to a part, no later write may be replayed without it.
@@ -90,12 +98,31 @@ func TestDamageAtEveryByteLeavesAPrefix(t *testing.T) {
 	}
 }
 
+// framed returns a journal whose only part has frames with separate checksums, as in version 1.
+func framed(t *testing.T, frames ...string) Files {
+	t.Helper()
+	disk := faulty.New(1)
+	files := Files{disk, "/dump.rdb"}
+	var data []byte
+	for _, frame := range frames {
+		data = fmt.Appendf(data, "#CRC:%x %x\r\n%s", len(frame), crc32.Checksum([]byte(frame), castagnoli), frame)
+	}
+	check(t, disk.WriteFile(files.Path(start.Part), data))
+	return files
+}
+
+func TestFirstVersionIsReplayedAndContinued(t *testing.T) {
+	frames := []string{"#JOURNAL:1 abc 0\r\n" + string(set("a")), string(set("b"))}
+	files := framed(t, frames...)
+	w := NewWriter(files, Position{start.ID, start.Part + 1}, int64(len(frames[0]+frames[1])), Options{Notify: func() {}})
+	w.Append(false, set("c"))
+	check(t, w.Close())
+	wantKeys(t, files, "a", "b", "c")
+}
+
 func TestLaterVersionIsRefused(t *testing.T) {
-	files := Files{faulty.New(1), "/dump.rdb"}
-	out := output{files: files, next: start.Part, cuts: []int64{0}}
-	_, err := fmt.Fprintf(&out, "#JOURNAL:99 in another form\r\n")
-	check(t, err)
-	if _, err := files.Find(start); err == nil || !strings.Contains(err.Error(), "newer") {
+	files := framed(t, "#JOURNAL:99 in another form\r\n")
+	if _, err := files.Find(start, math.MaxInt64); err == nil || !strings.Contains(err.Error(), "newer") {
 		t.Errorf("got %v", err)
 	}
 }
@@ -106,7 +133,8 @@ func TestOnlyPartsAreListed(t *testing.T) {
 		check(t, disk.WriteFile(name, nil))
 	}
 	check(t, disk.WriteFile(files.BasePath(10), nil))
-	want := []string{files.Path(9), files.BasePath(10), files.Path(10)}
+	check(t, disk.WriteFile(files.ringPath(10), nil))
+	want := []string{files.Path(9), files.BasePath(10), files.Path(10), files.ringPath(10)}
 	if paths, err := files.List(0, 11); err != nil || !slices.Equal(paths, want) {
 		t.Errorf("got %v, %v", paths, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -14,9 +15,11 @@ import (
 )
 
 const (
-	framePrefix = "#CRC:"
-	baseSuffix  = ".rdb"
-	partFormat  = "#JOURNAL:%d %x %x\r\n"
+	framePrefix    = "#CRC:"
+	unfinishedMark = " +"
+	baseSuffix     = ".rdb"
+	ringSuffix     = ".ring"
+	partFormat     = "#JOURNAL:%d %x %x\r\n"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
@@ -39,21 +42,39 @@ func (f Files) Path(part int64) string { return fmt.Sprintf("%s.journal.%d", f.R
 // BasePath returns the path of the journal's own snapshot that a part continues.
 func (f Files) BasePath(part int64) string { return f.Path(part) + baseSuffix }
 
-// List returns the paths of the parts and bases whose numbers are at least from, and less than to, in the order of
-// their data.
+func (f Files) ringPath(part int64) string { return f.Path(part) + ringSuffix }
+
+// suffixes are those of the files with one number, in the order of their data.
+var suffixes = []string{baseSuffix, "", ringSuffix}
+
+// A file is a base, a part or a ring.
+type file struct {
+	part   int64
+	suffix string
+}
+
+// List returns the paths of the files whose numbers are at least from, and less than to, in the order of their data.
 func (f Files) List(from, to int64) (paths []string, err error) {
+	files, err := f.list(from, to)
+	for _, file := range files {
+		paths = append(paths, f.Path(file.part)+file.suffix)
+	}
+	return paths, err
+}
+
+func (f Files) list(from, to int64) (files []file, err error) {
 	entries, err := f.FS.ReadDir(filepath.Dir(f.RDB))
-	numbers := map[string]int64{}
-	for _, entry := range entries {
-		path := filepath.Join(filepath.Dir(f.RDB), entry.Name())
-		name := strings.TrimSuffix(entry.Name(), baseSuffix)
-		part, _ := strconv.ParseInt(name[strings.LastIndexByte(name, '.')+1:], 10, 62) // checked in the next line
-		if part >= max(from, 1) && part < to && name == filepath.Base(f.Path(part)) {
-			paths, numbers[path] = append(paths, path), part
+	for _, suffix := range suffixes {
+		for _, entry := range entries {
+			name, ok := strings.CutSuffix(entry.Name(), suffix)
+			part, _ := strconv.ParseInt(name[strings.LastIndexByte(name, '.')+1:], 10, 62) // checked in the next line
+			if ok && part >= max(from, 1) && part < to && name == filepath.Base(f.Path(part)) {
+				files = append(files, file{part, suffix})
+			}
 		}
 	}
-	slices.SortFunc(paths, func(a, b string) int { return cmp.Or(cmp.Compare(numbers[a], numbers[b]), len(b)-len(a)) })
-	return paths, err
+	slices.SortStableFunc(files, func(a, b file) int { return cmp.Compare(a.part, b.part) })
+	return files, err
 }
 
 // Size returns the total size of the files whose numbers are less than to, as far as they can be found.
@@ -71,7 +92,9 @@ func (f Files) Size(to int64) (size int64) {
 func (f Files) Remove(from, to int64) error {
 	paths, err := f.List(from, to)
 	for _, path := range slices.Backward(paths) { // so that a crash leaves a prefix
-		err = errors.Join(err, f.FS.Remove(path))
+		if removeErr := f.FS.Remove(path); !errors.Is(removeErr, fs.ErrNotExist) { // a Writer removes its rings
+			err = errors.Join(err, removeErr)
+		}
 	}
 	return err
 }

@@ -205,21 +205,23 @@ func (s *Stream) Skip(commands int64) int64 {
 	return s.offset
 }
 
-// Append appends p to the stream and returns the new offset. Without a backlog it does nothing; see Skip.
-func (s *Stream) Append(p []byte) int64 {
+// Append appends bytes to the stream and returns the new offset. Without a backlog it does nothing; see Skip.
+func (s *Stream) Append(pieces ...[]byte) int64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.active {
 		return s.offset
 	}
-	for len(p) > 0 {
-		used := int(s.offset-s.base) % blockSize
-		if used == 0 {
-			s.grow()
+	for _, p := range pieces {
+		for len(p) > 0 {
+			used := int(s.offset-s.base) % blockSize
+			if used == 0 {
+				s.grow()
+			}
+			n := copy(s.blocks[len(s.blocks)-1][used:], p)
+			p = p[n:]
+			s.offset += int64(n)
 		}
-		n := copy(s.blocks[len(s.blocks)-1][used:], p)
-		p = p[n:]
-		s.offset += int64(n)
 	}
 	s.trim()
 	return s.offset

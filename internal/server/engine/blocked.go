@@ -293,6 +293,7 @@ func (l *Loop) FinishBlocked(b *Blocked, reply []byte) {
 			b.Session.spareBlocked = b // safe only on the session's own loop; otherwise two loops would refer to b
 		}
 	} else {
+		l.Worker.Commit() // the other loop may send the reply at once
 		b.Session.Loop.MailReply(b, reply)
 	}
 }

@@ -68,7 +68,7 @@ func (s *Session) clearExpired(c *command.Ctx, t *transaction) bool {
 	fromArg, fromKey := 0, 0
 	for _, q := range t.commands {
 		if q.row == SelectRow {
-			if db, err := s.Loop.Engine.DatabaseOf(t.args[fromArg:q.args]); err == nil {
+			if db, err := s.Loop.Engine.DatabaseOf(t.Args[fromArg:q.args]); err == nil {
 				c.DB = db
 			}
 		} else if q.row.Flags&cmdtable.ReadOnly == 0 && !c.ClearExpired(c.Keys[fromKey:q.keys]) {
@@ -113,7 +113,7 @@ func (s *Session) runQueue(c *command.Ctx, t *transaction) {
 		l.rehash(keys)
 		c.Reset()
 		c.Row = q.row
-		c.Args, c.Keys = t.args[fromArg:q.args:q.args], keys[fromKey:q.keys:q.keys]
+		c.Args, c.Keys = t.Args[fromArg:q.args:q.args], keys[fromKey:q.keys:q.keys]
 		fromArg, fromKey = q.args, q.keys
 		text := s.refuseByACLInExec(c, q.row)
 		if text == "" {

@@ -36,7 +36,10 @@ type DurableLog interface {
 type replyHolds struct {
 	enabled   bool        // the loop has begun this turn with netpoll holding its output
 	awaitsLog atomic.Bool // ReleaseReplies must wake the loop
-	checkedAt int64       // time of the last call of DurableLog.Progress, from Loop.Clock
+	checkedAt int64       // time of the last call of holdOutput, from Loop.Clock
+
+	forJournal bool  // netpoll holds output for the journal instead; see hold_journal.go
+	journalEnd int64 // what the output of this turn may depend on, or 0 if StoreJournal has not been called
 
 	writeNs      atomic.Int64 // see Engine.WriteTime
 	countedDirty int64        // Worker.Dirty when writeNs last grew
@@ -89,23 +92,31 @@ func (e *Engine) ReleaseReplies() {
 // updateHolds runs at the end of a turn, outside the gate. It tells netpoll which output may be sent.
 func (l *Loop) updateHolds(nl *netpoll.Loop) {
 	h, wanted := &l.holds, l.Engine.holdsReplies.Load()
+	if !h.enabled && !wanted {
+		l.holdForJournal(nl)
+		return
+	}
+	l.awaitJournal(nl)
 	if !h.enabled {
-		if wanted {
-			nl.HoldOutput(0, 0) // releases the replies of this turn, for which the loop has waited already
-			h.enabled = true
-		}
+		nl.HoldOutput(0, 0) // releases the replies of this turn, for which the loop has waited already
+		h.enabled = true
 		return
 	}
 	end, durable := l.logProgress(nl)
-	now := l.Clock.Now()
+	l.holdOutput(nl, end, durable)
+	if !wanted && nl.StopHolding() {
+		h.enabled = false
+	}
+}
+
+// holdOutput calls netpoll.Loop.HoldOutput, after confirming the replies that a stall may have outdated.
+func (l *Loop) holdOutput(nl *netpoll.Loop, end, durable int64) {
+	h, now := &l.holds, l.Clock.Now()
 	if nl.HasHeldOutput() && now-h.checkedAt >= int64(stallThreshold) {
 		l.confirmReplies(h.checkedAt)
 	}
 	h.checkedAt = now
 	nl.HoldOutput(end, durable)
-	if !wanted && nl.StopHolding() {
-		h.enabled = false
-	}
 }
 
 // logProgress returns the result of DurableLog.Progress, and makes sure that the loop is woken if output has to wait.

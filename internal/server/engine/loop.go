@@ -486,6 +486,8 @@ func (l *Loop) applyBackpressure(s *Session, wrote bool) {
 		w.Backpressure = nil
 	case wrote && w.Space().SnapshotOverloaded(l.Engine.snapshotBudget):
 		w.Space().AwaitSnapshot(l.Engine.snapshotBudget(), s.awaitWork())
+	case wrote && l.Engine.journalIsBehind():
+		l.Engine.Changes.JournalWriter().AwaitRoom(s.awaitWork())
 	default:
 		s.pauseForOutput()
 	}

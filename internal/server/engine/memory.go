@@ -21,7 +21,7 @@ func (e *Engine) publishLimit() {
 // UsedMemory returns used_memory for INFO. Any goroutine may call it.
 func (e *Engine) UsedMemory() int64 {
 	n := e.dataAndBacklog() + e.Space.RetiredMemory() + e.clientBuffers() + e.migrationBuffers()
-	return n + e.Space.CompressionMemory()
+	return n + e.journalBuffer() + e.Space.CompressionMemory()
 }
 
 // Memory measures the consumers. It leaves out memory that will soon be released as a result of earlier deletions, and
@@ -38,7 +38,7 @@ func (e *Engine) Memory() memory.Usage {
 	}
 	u.Bytes[memory.Clients] = max(0, clients-fewConnections) + replies
 	u.Bytes[memory.Snapshot] = max(0, e.Space.RetiredMemory()-replies)
-	u.Bytes[memory.Replicas] = replicas + e.migrationBuffers()
+	u.Bytes[memory.Replicas] = replicas + e.migrationBuffers() + e.journalBuffer()
 	return u
 }
 

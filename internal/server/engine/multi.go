@@ -4,6 +4,7 @@ import (
 	"strings"
 	"unsafe"
 
+	"vermilion/internal/base/arglist"
 	"vermilion/internal/base/num"
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
@@ -31,16 +32,13 @@ var (
 
 // transaction holds the commands that a session has queued since MULTI. For GET a and SET b 1:
 //
-//	commands   {GET, args 2, keys 1}   {SET, args 5, keys 2}    end indexes in args and in Ctx.Keys
-//	ends       3  4                    7  8  9                  end offsets of the arguments in text
-//	text       GETa                    SETb1                    copied from the input buffer
+//	commands   {GET, args 2, keys 1}   {SET, args 5, keys 2}    end indexes in Args and in Ctx.Keys
+//	Args       GET a                   SET b 1                  copied from the input buffer
 //
-// EXEC builds args and hashes the keys. Each loop keeps one spare transaction for reuse.
+// EXEC hashes the keys. Each loop keeps one spare transaction for reuse.
 type transaction struct {
 	commands []queuedCommand
-	text     []byte
-	ends     []int
-	args     [][]byte
+	arglist.List
 
 	db           int            // the database that will be selected after the queued commands
 	flags        cmdtable.Flags // the flags that at least one queued command has
@@ -55,64 +53,52 @@ type transaction struct {
 
 type queuedCommand struct {
 	row  *cmdtable.Row
-	args int // end index of its arguments in transaction.args
+	args int // end index of its arguments in transaction.Args
 	keys int // end index of its keys; set by unpack
 }
 
 const (
-	maxSpareText = 64 << 10 // a transaction with more bytes of text is not reused
-	maxSpareArgs = 1 << 10  // a transaction with more arguments is not reused
+	maxSpareText  = 64 << 10 // a transaction with more bytes of text is not reused
+	maxSpareArgs  = 1 << 10  // a transaction with more arguments is not reused
+	maxSharedText = 4 << 20  // a transaction with more bytes of text may run with the gate held exclusively
 )
 
 // queue appends a copy of a command line. flags holds the command's flags or, for a script, the flags that the script
 // declares.
 func (t *transaction) queue(row *cmdtable.Row, flags cmdtable.Flags, argv [][]byte) {
-	for _, a := range argv {
-		t.text = append(t.text, a...)
-		t.ends = append(t.ends, len(t.text))
-	}
-	t.commands = append(t.commands, queuedCommand{row: row, args: len(t.ends)})
+	t.Add(argv...)
+	t.commands = append(t.commands, queuedCommand{row: row, args: len(t.Args)})
 	t.flags |= flags
 	t.missingFlags |= ^flags
 	t.runsScript = t.runsScript || runsScript(row)
 }
 
 // argBytes returns the size of the queued arguments as CLIENT LIST counts it: their bytes plus one pointer each.
-func (t *transaction) argBytes() int { return len(t.text) + 8*len(t.ends) }
+func (t *transaction) argBytes() int { return t.Size() + 8*len(t.Args) }
 
 // bytes returns the memory used by the transaction.
 func (t *transaction) bytes() int64 {
-	return int64(unsafe.Sizeof(*t)) + int64(cap(t.text)) + int64(cap(t.ends))*8 + int64(cap(t.args))*24 +
-		int64(cap(t.commands))*int64(unsafe.Sizeof(queuedCommand{}))
-}
-
-// buildArgs builds t.args.
-func (t *transaction) buildArgs() {
-	t.args = t.args[:0]
-	for from, i := 0, 0; i < len(t.ends); i++ {
-		t.args = append(t.args, t.text[from:t.ends[i]:t.ends[i]])
-		from = t.ends[i]
-	}
+	return int64(unsafe.Sizeof(*t)) + int64(t.Memory()) + int64(cap(t.commands))*int64(unsafe.Sizeof(queuedCommand{}))
 }
 
 // each calls visit with each queued command.
 func (t *transaction) each(visit func(row *cmdtable.Row, argv [][]byte)) {
-	t.buildArgs()
 	from := 0
 	for _, q := range t.commands {
-		visit(q.row, t.args[from:q.args])
+		visit(q.row, t.Args[from:q.args])
 		from = q.args
 	}
 }
 
-// unpack builds t.args and appends the hashed keys of all commands to keys. It also reports whether any command must
+// unpack appends the hashed keys of all commands to keys. It also reports whether any command must
 // hold the gate exclusively.
 func (t *transaction) unpack(l *Loop, keys []keyspace.Key) (all []keyspace.Key, exclusive bool) {
-	t.buildArgs()
+	// The journal needs no copy of a large transaction if no other writes can come between its pieces.
+	exclusive = t.Size() > maxSharedText && l.Engine.Space.Hooks.TakesPieces
 	from := 0
 	for i := range t.commands {
 		q := &t.commands[i]
-		argv := t.args[from:q.args]
+		argv := t.Args[from:q.args]
 		if q.row.Lock == cmdtable.LockKeys {
 			keys = l.AppendKeys(keys, q.row, argv)
 		}
@@ -211,10 +197,10 @@ func (s *Session) DiscardMulti(w *keyspace.Worker) {
 		return
 	}
 	s.multi = nil
-	if cap(t.text) > maxSpareText || cap(t.ends) > maxSpareArgs {
+	if t.Size() > maxSpareText || cap(t.Args) > maxSpareArgs {
 		return
 	}
-	clear(t.args)
-	*t = transaction{commands: t.commands[:0], text: t.text[:0], ends: t.ends[:0], args: t.args[:0]}
+	t.Reset()
+	*t = transaction{commands: t.commands[:0], List: t.List}
 	s.Loop.spareMulti = t
 }

@@ -272,7 +272,7 @@ func (s *Session) updateBufferStats(c *netpoll.Conn, unread int) {
 func (s *Session) overInputLimit(unread int) bool {
 	e, waiting := s.Loop.Engine, unread
 	if s.multi != nil {
-		waiting += len(s.multi.text)
+		waiting += s.multi.Size()
 	}
 	if waiting <= e.Cfg.ClientQueryBufferLimit || s.Closing || s.isReplicationSource() || s.Auth.Peer {
 		return false

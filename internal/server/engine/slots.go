@@ -235,7 +235,7 @@ func (l *Loop) appendQueued(keys []keyspace.Key, s *Session) []keyspace.Key {
 	from := 0
 	for i := range s.multi.commands {
 		q := &s.multi.commands[i]
-		keys = l.AppendKeys(keys, q.row, s.multi.args[from:q.args])
+		keys = l.AppendKeys(keys, q.row, s.multi.Args[from:q.args])
 		from = q.args
 	}
 	return keys
@@ -328,7 +328,7 @@ func (s *Session) countMissingKeys(
 	}
 	from := 0
 	for _, q := range s.multi.commands {
-		argv := s.multi.args[from:q.args]
+		argv := s.multi.Args[from:q.args]
 		from = q.args
 		if q.row == SelectRow {
 			if n, ok := num.ParseInt(argv[1]); ok && n >= 0 && n < int64(l.Worker.Space().Databases()) {

@@ -55,7 +55,7 @@ func (l *Loop) RefuseIfStripeFull(s *Session, c *command.Ctx, row *cmdtable.Row)
 	}
 	size := 0
 	if row == ExecRow {
-		size = s.multi.argBytes() + argumentOverhead*len(s.multi.ends)
+		size = s.multi.argBytes() + argumentOverhead*len(s.multi.Args)
 	} else if grows {
 		for _, a := range c.Args {
 			if len(a) > entry.MaxLen { // only a script can create such an argument

@@ -207,12 +207,9 @@ func (p *Persistence) writeBase(w *keyspace.Worker, f fsys.File) error {
 	return err
 }
 
-// flushBeforeReplies flushes the journal and the AOF before the replies of an event loop iteration are sent. It runs
-// without holding the gate.
+// flushBeforeReplies flushes the AOF before the replies of an event loop iteration are sent. It runs without holding
+// the gate.
 func (p *Persistence) flushBeforeReplies(l *engine.Loop) {
-	if journal := p.journal.writer.Load(); journal != nil {
-		journal.AwaitWritten()
-	}
 	if !l.HoldsReplies() {
 		p.awaitLoggedWrites(l)
 	}

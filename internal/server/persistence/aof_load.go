@@ -67,7 +67,7 @@ func (r *replayer) run(args [][]byte) error {
 	case row == nil || !r.persist.engine.Implements(row):
 		return aof.ErrUnknownCommand
 	case row == engine.MultiRow:
-		r.multi = true
+		r.multi = r.origin != engine.FromJournal // whose transactions are complete, and so need no copy
 		return nil
 	case row == engine.ExecRow:
 		r.multi = false

@@ -62,6 +62,7 @@ type savePoint struct {
 
 // markSave returns the current instant. w must hold the gate exclusively.
 func (p *Persistence) markSave(w *keyspace.Worker) *savePoint {
+	w.SplitUnit() // only DEBUG RELOAD saves inside a transaction
 	w.Commit()
 	p.followRDBPath()
 	writer := p.cutJournal()

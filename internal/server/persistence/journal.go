@@ -13,6 +13,7 @@ import (
 	"vermilion/internal/base/fsys"
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/keyspace"
+	"vermilion/internal/memory"
 	"vermilion/internal/observe/infotext"
 	"vermilion/internal/persist/datadir"
 	"vermilion/internal/persist/journal"
@@ -28,10 +29,11 @@ type journalState struct {
 	nextPart int64                          // higher than the number of any part
 	hasMoved bool                           // dir or dbfilename has changed since the last snapshot began
 	written  bool                           // this process has had a writer
+	end      int64                          // the last position of the previous writer
 
 	firstPart int64 // of writer
 	hasBase   bool  // a finished snapshot is the base of writer; otherwise a running one will be
-	start     int64 // the position in writer at which the base ends; negative after a replay
+	start     int64 // the position in writer at which the base ends; before its start after a replay
 	baseSize  int64 // of the file
 	baseBytes int64 // see datasetBytes
 
@@ -50,12 +52,8 @@ type journalState struct {
 	mustFree atomic.Bool
 }
 
-const (
-	// maxJournalBacklog is the number of bytes that may wait in memory for a stalled disk.
-	maxJournalBacklog = 64 << 20
-	// After a failure, the journal asks for a snapshot at intervals that double within this range.
-	minJournalDelay, maxJournalDelay = 5 * time.Second, 5 * time.Minute
-)
+// After a failure, the journal asks for a snapshot at intervals that double within this range.
+const minJournalDelay, maxJournalDelay = 5 * time.Second, 5 * time.Minute
 
 func (j *journalState) backOff() {
 	j.delay = min(max(minJournalDelay, 2*j.delay), maxJournalDelay)
@@ -87,11 +85,17 @@ func (p *Persistence) newJournal() (at journal.Position, ok bool) {
 // exclusively.
 func (p *Persistence) startJournal(at journal.Position, previous int64) {
 	j := &p.journal
-	writer := journal.NewWriter(p.dir.Files, at, previous, time.Now())
+	options := journal.Options{Start: j.end, MaxBacklog: p.maxJournalBacklog(), Notify: p.engine.ReleaseReplies}
+	writer := journal.NewWriter(p.dir.Files, at, previous, options)
 	j.firstPart, j.nextPart = at.Part, at.Part+1
 	j.hasBase, j.written = false, true
 	j.writer.Store(writer)
-	p.changes.SetJournal(writer.Log)
+	p.changes.SetJournal(writer)
+}
+
+// maxJournalBacklog returns the bytes that may wait in memory for the disk. The caller must hold the gate.
+func (p *Persistence) maxJournalBacklog() int64 {
+	return min(p.engine.Memory().Budget(memory.Replicas)/2, 64<<20)
 }
 
 // cutJournal lets a part of the journal begin now, for a snapshot, and starts the journal if necessary. It returns nil
@@ -106,7 +110,7 @@ func (p *Persistence) cutJournal() *journal.Writer {
 	} else if writer != nil && p.changes.Journal.End.Load() != 0 { // otherwise the last part has no write yet
 		writer.Cut()
 		j.nextPart++
-		p.changes.SetJournal(writer.Log)
+		p.changes.SetJournal(writer)
 	}
 	j.yields = false
 	return j.writer.Load()
@@ -142,7 +146,7 @@ func (p *Persistence) rebaseJournal(order datadir.Order) {
 	}
 	p.removeParts(p.dir, 0, at.Part)
 	p.startJournal(at, 0)
-	p.setJournalBase(0, p.fileSize(p.dir.RDB))
+	p.setJournalBase(p.journal.end, p.fileSize(p.dir.RDB))
 }
 
 // stopJournal stops the journal, and closes its files in the background. It then removes the parts from the number
@@ -156,8 +160,11 @@ func (p *Persistence) stopJournal(removeFrom int64) {
 	}
 	p.changes.SetJournal(nil)
 	j.isOrphan.Store(false)
-	if writer != nil && !j.hasBase {
-		removeFrom = min(removeFrom, j.firstPart)
+	if writer != nil {
+		j.end = writer.End()
+		if !j.hasBase {
+			removeFrom = min(removeFrom, j.firstPart)
+		}
 	}
 	dir, end := p.dir, j.nextPart
 	previous, closed := j.closed, make(chan struct{})
@@ -213,7 +220,7 @@ func (p *Persistence) failJournal(err error) {
 	}
 	j.err = err
 	writer := j.writer.Load()
-	if isDiskFull(err) && writer != nil && j.hasBase && writer.Stats().Written != 0 && p.journalBlocksSnapshot() {
+	if isDiskFull(err) && writer != nil && j.hasBase && writer.HasWritten() && p.journalBlocksSnapshot() {
 		p.stopJournal(0)
 	} else {
 		p.stopJournal(lastPart)
@@ -256,11 +263,8 @@ func (p *Persistence) noteWriteError(err error) {
 
 // journalFault returns why the running journal cannot go on, or nil. The caller must hold the gate.
 func (p *Persistence) journalFault(writer *journal.Writer) error {
-	switch {
-	case p.journal.mustFree.Load():
+	if p.journal.mustFree.Load() {
 		return syscall.ENOSPC
-	case writer.Stalled() && writer.Stats().BufferLength > maxJournalBacklog:
-		return errors.New("the disk is too slow")
 	}
 	return writer.Err()
 }
@@ -295,7 +299,7 @@ func (p *Persistence) journalSize() int64 {
 	if writer == nil || !p.journal.hasBase {
 		return 0
 	}
-	return writer.Stats().Written - p.journal.start
+	return writer.End() - p.journal.start
 }
 
 func (p *Persistence) journalIsOutgrown() bool {
@@ -355,6 +359,7 @@ func (p *Persistence) tickJournal(w *keyspace.Worker, now time.Time) {
 	}
 	writer.Tick(now, p.engine.Cron.Period())
 	w.Enter()
+	writer.SetMaxBacklog(p.maxJournalBacklog())
 	isUnfit := p.journalIsUnfit()
 	p.checkJournal(writer, now)
 	w.Leave()

@@ -3,7 +3,6 @@ package persistence
 import (
 	"errors"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -58,11 +57,10 @@ func (s *Startup) Load() (err error) {
 	case datadir.FromAOF:
 		return p.startFromAOF(state, p.AOF.Set)
 	case datadir.FromJournal:
-		if s.parts, err = p.dir.Find(s.plan.Journal); err != nil {
+		if s.parts, err = p.dir.Find(s.plan.Journal, s.plan.LastPart); err != nil {
 			p.log.Warningf("Can't read the journal: %v. Exiting.", err)
 			return err
 		}
-		s.parts = slices.DeleteFunc(s.parts, func(part journal.Part) bool { return part.Number > s.plan.LastPart })
 	}
 	if s.hasJournal() {
 		err = s.loadWithJournal(state)
@@ -282,7 +280,7 @@ func (s *Startup) openJournal(err error) {
 		replayed, last = replayed+part.Length, part.Length
 	}
 	p.startJournal(journal.Position{ID: s.plan.Journal.ID, Part: p.journal.nextPart}, last)
-	p.setJournalBase(-replayed, p.fileSize(s.basePath()))
+	p.setJournalBase(p.journal.end-replayed, p.fileSize(s.basePath()))
 }
 
 // Finish leaves the loading state. The gate must be held exclusively.

@@ -170,6 +170,17 @@ func (g *Scripting) StopCoroutine(loop *engine.Loop) bool {
 	return true
 }
 
+// AbandonCoroutine is StopCoroutine for a loop that has left its thread already. The result ends the coroutine, and must
+// be called on that thread. No command may be suspended.
+func (g *Scripting) AbandonCoroutine(loop *engine.Loop) (stop func()) {
+	l := g.forLoop(loop)
+	stop, l.coro = l.coro.stop, coroutine{}
+	if stop == nil {
+		return func() {}
+	}
+	return stop
+}
+
 // yieldToClients briefly suspends the script so that all event loops can serve other clients. The caller must hold the
 // gate exclusively.
 func (r *scriptRun) yieldToClients() {

@@ -39,7 +39,7 @@ func (copies nodeCopies) of(n *node) *node {
 		return copies[n]
 	}
 	c := &node{
-		dir: n.dir, perm: n.perm, times: n.times,
+		dir: n.dir, perm: n.perm, times: n.times, isMapped: n.isMapped,
 		data: n.data.share(), disk: n.disk.share(), edits: slices.Clone(n.edits),
 	}
 	copies[n] = c

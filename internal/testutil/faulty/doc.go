@@ -13,6 +13,8 @@
 // bytes; this is not modeled, because no reader of Redis's formats could continue past them. Syncing one file does not
 // affect others.
 //
+// Stores into a mapping are not edits. Until a Sync, a crash may leave each sector in any version that it has had.
+//
 // A directory likewise has a visible and a durable mapping from names to nodes. They differ by a list of changes:
 // creations, removals and renames, which may span two directories. A crash keeps or drops each change independently of
 // other changes and of file contents, so a renamed file may be present but empty. SyncDir makes the changes of one

@@ -29,6 +29,7 @@ const (
 	Open     Op = "open"
 	Read     Op = "read"
 	Write    Op = "write"
+	Store    Op = "store"
 	Sync     Op = "sync"
 	Truncate Op = "truncate"
 	Allocate Op = "allocate"
@@ -204,7 +205,7 @@ func (f *FS) shouldFail() bool { return f.failRate > 0 && f.rng.Float64() < f.fa
 
 func (f *FS) isMutation(op Op) bool {
 	switch op {
-	case Write, Sync, Truncate, Allocate, Rename, Link, Chmod, Remove, Mkdir, SyncDir:
+	case Write, Store, Sync, Truncate, Allocate, Rename, Link, Chmod, Remove, Mkdir, SyncDir:
 		return true
 	}
 	return false

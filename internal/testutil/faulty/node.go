@@ -22,6 +22,7 @@ type node struct {
 	data     contents            // visible file contents
 	disk     contents            // durable file contents
 	edits    []edit              // unsynced edits, oldest first
+	isMapped bool                // data has changed without edits; see mapping.go
 	times
 }
 
@@ -115,6 +116,9 @@ func (n *node) sync() {
 		n.disk.apply(e)
 	}
 	n.edits = nil
+	if n.isMapped {
+		n.disk, n.isMapped = n.data.share(), false
+	}
 }
 
 // dropWrites replaces each pending write with an empty one at its end, which only extends the file.
@@ -133,6 +137,10 @@ func (n *node) simulateCrash(rng *rand.Rand, visited map[*node]bool) {
 		return
 	}
 	visited[n] = true
+	if n.isMapped {
+		n.tearMapped(rng)
+		n.isMapped = false
+	}
 	if !n.dir {
 		keep := rng.IntN(len(n.edits) + 1)
 		for i, e := range n.edits[:keep] {

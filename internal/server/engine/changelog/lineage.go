@@ -127,13 +127,13 @@ func (c *Log) annotateLineage(file *Sink) {
 	file.annotated = annotations{active: file.dst != nil && l.Known(), lastWrite: l.LastWrite}
 	if file.annotated.active {
 		// End stays, because WAITAOF must not wait for a sync that no write asks for.
-		file.dst.Append([]byte(lineagePrefix + l.String() + "\r\n"))
+		c.appendTo(file, []byte(lineagePrefix+l.String()+"\r\n"), nil)
 	}
 }
 
 // AnnotateOffset brings the annotations of a replica's files up to date. w is the worker that applies the master's
-// stream, and must be between two commands.
-func (c *Log) AnnotateOffset(w *keyspace.Worker) {
+// stream, and must be between two commands. isApplied is false while a script of the stream is suspended.
+func (c *Log) AnnotateOffset(w *keyspace.Worker, isApplied bool) {
 	if c.File.dst == nil && c.Journal.dst == nil {
 		return
 	}
@@ -141,6 +141,9 @@ func (c *Log) AnnotateOffset(w *keyspace.Worker) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.annotateOffset()
+	if isApplied {
+		c.annotatePosition()
+	}
 }
 
 // annotateOffset is AnnotateOffset for callers that hold mu.
@@ -154,7 +157,7 @@ func (c *Log) annotateOffset() {
 		if lastWrite != a.lastWrite+a.commands {
 			a.buf = strconv.AppendInt(append(a.buf[:0], offsetPrefix...), lastWrite, 10)
 			a.buf = append(a.buf, "\r\n"...)
-			file.End.Store(file.dst.Append(a.buf))
+			file.End.Store(c.appendTo(file, a.buf, nil))
 		}
 		a.lastWrite, a.commands = lastWrite, 0
 	}
@@ -164,6 +167,9 @@ func (c *Log) annotateOffset() {
 type LineageReader struct {
 	lineage replication.Lineage
 	pending int64 // bytes of an unfinished transaction
+
+	position    replication.Position
+	hasPosition bool // no command has followed it
 }
 
 // Base sets the lineage of the file's base, which counts if the first annotation has not reached the disk.
@@ -178,11 +184,14 @@ func (r *LineageReader) Annotation(line []byte) {
 		if r.lineage.LastWrite, ok = num.ParseInt(text); !ok {
 			r.lineage = replication.Lineage{}
 		}
+	} else if text, ok := bytes.CutPrefix(line, []byte(positionPrefix)); ok {
+		r.readPosition(text)
 	}
 }
 
 // Command counts a command. queued is true if it waits for the end of a transaction.
 func (r *LineageReader) Command(args [][]byte, queued bool) {
+	r.hasPosition = false
 	if !r.lineage.Known() {
 		return
 	}

@@ -15,7 +15,8 @@ type readingFile struct {
 	annotations int
 }
 
-func (f *readingFile) Append(units []byte) int64 {
+func (f *readingFile) Append(pieces ...[]byte) int64 {
+	units := bytes.Join(pieces, nil)
 	if units[0] == '#' {
 		f.annotations++
 		f.Annotation(units)

@@ -10,15 +10,17 @@ import (
 	"vermilion/internal/keyspace"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/persist/aof"
+	"vermilion/internal/persist/journal"
 	"vermilion/internal/protocol/replication"
 )
 
 // Log is the change log: the sequence of all writes as commands, in execution order. It is made of units, each
 // holding the changes of one command or transaction. A unit is encoded once, into the write buffer of its worker. When
-// the worker commits the buffer, it is passed to every sink, which selects the commands that it needs.
+// the worker commits the buffer, it is passed to every sink, which selects the commands that it needs. Long arguments
+// stay where they are, and each sink copies them from there.
 //
 //	handler ── keyspace.Hooks.Log ── Worker.Record ──┬──> aof.Log              the append-only file
-//	                                                 ├──> aof.Log              the journal
+//	                                                 ├──> journal.Writer       the journal
 //	                                                 ├──> aof.Log              a backup in progress
 //	                                                 └──> replication.Stream   replicas
 //
@@ -27,10 +29,15 @@ type Log struct {
 	space *keyspace.Space
 	// serializes the commits of different workers; while it is held, only the sinks' own locks are acquired
 	mu       sync.Mutex
-	sinks    []*Sink         // the attached sinks
-	filtered []byte          // scratch buffer for filtered units; guarded by mu
-	messages []placedMessage // what filter has taken out of these units; guarded by mu
-	records  []Record        // scratch buffer for the Committer; guarded by mu
+	sinks    []*Sink             // the attached sinks
+	filtered []byte              // scratch buffer for filtered units; guarded by mu
+	borrowed []keyspace.Borrowed // the long arguments of these units; guarded by mu
+	pieces   [][]byte            // scratch buffer for appendTo; guarded by mu
+	messages []placedMessage     // what filter has taken out of these units; guarded by mu
+	records  []Record            // scratch buffer for the Committer; guarded by mu
+
+	journal       journalState
+	journalWriter atomic.Pointer[journal.Writer]
 
 	tap          Tap   // see SetTap
 	earlierFiles int64 // see DurableEnd
@@ -71,11 +78,13 @@ type Log struct {
 // Sink is a destination of the change log, together with its current offset.
 type Sink struct {
 	// Accepts reports whether the sink should receive a RESP-encoded command that was logged for the given target.
+	// The command lacks its long arguments.
 	Accepts func(target keyspace.LogTarget, command []byte) bool
 	DB      int          // the sink's selected database, or -1; guarded by Log.mu
 	End     atomic.Int64 // offset of the end of the last unit
 
 	dst       appender
+	inUnit    bool        // it has received a piece of a unit, but not the last one; guarded by Log.mu
 	annotated annotations // guarded by Log.mu
 }
 
@@ -90,9 +99,9 @@ type Committer interface {
 	CommitWaiter() (wait func() bool)
 }
 
-// appender stores whole units and returns the offset of their end.
+// appender stores whole commands, which may be split into any pieces, and returns the offset of their end.
 type appender interface {
-	Append(units []byte) (end int64)
+	Append(pieces ...[]byte) (end int64)
 }
 
 // ForFile is the Sink.Accepts filter for the append-only file, the journal and backups.
@@ -144,12 +153,18 @@ func (c *Log) record(w *keyspace.Worker, db int, argv ...[]byte) {
 		}
 	}
 	c.buffer(&w.Record, db, w.LogTo, argv)
+	w.Record.FromMaster = w.FromMaster
 }
 
 // buffer adds a command to a write buffer.
 func (c *Log) buffer(r *keyspace.Record, db int, to keyspace.LogTarget, argv [][]byte) {
-	start := len(r.Text)
-	r.Text = resp.AppendCommandArgs(r.Text, argv)
+	size := -len(r.Text)
+	// The Committer needs the units in one piece.
+	if c.Committer != nil || !slices.ContainsFunc(argv, r.ShouldBorrow) {
+		r.Text = resp.AppendCommandArgs(r.Text, argv)
+	} else {
+		size += borrow(r, argv)
+	}
 	entry := keyspace.RecordEntry{End: len(r.Text), DB: db, To: to}
 	if len(argv) == 1 {
 		entry.IsMulti = string(argv[0]) == "MULTI"
@@ -157,8 +172,23 @@ func (c *Log) buffer(r *keyspace.Record, db int, to keyspace.LogTarget, argv [][
 	}
 	r.Commands = append(r.Commands, entry)
 	if c.Replicating && entry.To != keyspace.ToAOF {
-		r.ReplicatedBytes += int64(entry.End - start)
+		r.ReplicatedBytes += int64(size + entry.End)
 	}
+}
+
+// borrow encodes a command into r without copying its long arguments, and returns their total length.
+func borrow(r *keyspace.Record, argv [][]byte) (size int) {
+	r.Text = resp.AppendArray(r.Text, len(argv))
+	for _, arg := range argv {
+		if !r.ShouldBorrow(arg) {
+			r.Text = resp.AppendBulk(r.Text, arg)
+			continue
+		}
+		r.Text = append(num.AppendInt(append(r.Text, '$'), int64(len(arg))), "\r\n"...)
+		r.Borrowed = append(r.Borrowed, keyspace.Borrowed{At: len(r.Text), Data: arg})
+		r.Text, size = append(r.Text, "\r\n"...), size+len(arg)
+	}
+	return size
 }
 
 func (c *Log) assert(argv [][]byte) {
@@ -175,6 +205,7 @@ func (c *Log) commit(r *keyspace.Record) (durableOffset int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	before := c.DurableEnd()
+	c.journal.isUnfinished, c.journal.lacksPosition = r.FromMaster, true
 	for _, sink := range c.sinks {
 		c.deliver(sink, r)
 	}
@@ -201,35 +232,58 @@ func (c *Log) DurableEnd() int64 {
 
 // deliver appends the accepted commands of r to a sink. The caller must hold mu.
 func (c *Log) deliver(sink *Sink, r *keyspace.Record) {
-	units, start := r.Text, 0
+	units, borrowed, start, inUnit := r.Text, r.Borrowed, 0, false
 	for _, cmd := range r.Commands {
-		if cmd.DB != sink.DB || cmd.To == keyspace.ToGroup || !sink.Accepts(cmd.To, r.Text[start:cmd.End]) {
-			units = c.filter(sink, r)
+		if sink.inUnit || cmd.DB != sink.DB || cmd.To == keyspace.ToGroup ||
+			!sink.Accepts(cmd.To, r.Text[start:cmd.End]) {
+			units, inUnit = c.filter(sink, r)
+			borrowed = c.borrowed
 			break
 		}
-		start = cmd.End
+		start, inUnit = cmd.End, cmd.IsMulti || (inUnit && !cmd.IsExec)
 	}
+	sink.inUnit = inUnit
 	if len(units) != 0 {
-		sink.End.Store(sink.dst.Append(units))
+		sink.End.Store(c.appendTo(sink, units, borrowed))
 	}
 	sink.annotated.commands += int64(len(units))
+	for _, b := range borrowed {
+		sink.annotated.commands += int64(len(b.Data))
+	}
+	clear(c.borrowed)
+	if c.borrowed = c.borrowed[:0]; cap(units) > maxRetainedBuffer {
+		c.filtered, c.borrowed, c.pieces = nil, nil, nil
+	}
 }
 
-// filter returns those commands of r that the sink accepts, with SELECT commands inserted as needed. As in Redis, the
-// SELECT for a transaction comes after MULTI. Transactions that become empty are left out. The result is valid until
-// the next call.
-func (c *Log) filter(sink *Sink, r *keyspace.Record) []byte {
-	out, start := c.filtered[:0], 0
-	var unitStart, afterMulti int // offsets in out
-	inTransaction := false
+// appendTo passes text to a sink, with the borrowed arguments in their places. The caller must hold mu.
+func (c *Log) appendTo(sink *Sink, text []byte, borrowed []keyspace.Borrowed) (end int64) {
+	pieces, from := c.pieces[:0], 0
+	for _, b := range borrowed {
+		pieces, from = append(pieces, text[from:b.At], b.Data), b.At
+	}
+	c.pieces = append(pieces, text[from:])
+	end = sink.dst.Append(c.pieces...)
+	clear(c.pieces)
+	return end
+}
+
+// filter returns those commands of r that the sink accepts, with SELECT commands inserted as needed, and puts their
+// borrowed arguments into c.borrowed. As in Redis, the SELECT for a transaction comes after MULTI. Transactions that
+// become empty are left out. inUnit is set if the last one goes on. The result is valid until the next call.
+func (c *Log) filter(sink *Sink, r *keyspace.Record) (out []byte, inUnit bool) {
+	out, inUnit = slices.Grow(c.filtered[:0], len(r.Text)), sink.inUnit
+	start, borrowed := 0, r.Borrowed
+	unitStart, afterMulti := 0, -1 // offsets in out
 	for _, cmd := range r.Commands {
 		command := r.Text[start:cmd.End]
 		start = cmd.End
-		if !inTransaction {
+		if !inUnit {
 			unitStart = len(out)
 		}
-		inTransaction = cmd.IsMulti || (inTransaction && !cmd.IsExec)
+		isAccepted := false
 		switch {
+		case cmd.IsMulti && inUnit: // it begins a further piece
 		case cmd.IsMulti:
 			out = append(out, command...)
 			afterMulti = len(out)
@@ -247,14 +301,17 @@ func (c *Log) filter(sink *Sink, r *keyspace.Record) []byte {
 				sink.DB = cmd.DB
 				out = appendSelect(out, cmd.DB)
 			}
-			out = append(out, command...)
+			out, isAccepted = append(out, command...), true
+		}
+		inUnit = cmd.IsMulti || (inUnit && !cmd.IsExec)
+		for ; len(borrowed) != 0 && borrowed[0].At < cmd.End; borrowed = borrowed[1:] {
+			if b := borrowed[0]; isAccepted {
+				c.borrowed = append(c.borrowed, keyspace.Borrowed{At: b.At - cmd.End + len(out), Data: b.Data})
+			}
 		}
 	}
 	c.filtered = out
-	if cap(out) > maxRetainedBuffer {
-		c.filtered = nil
-	}
-	return out
+	return out, inUnit
 }
 
 // appendSelect appends a SELECT command for db to dst.
@@ -268,7 +325,7 @@ func appendSelect(dst []byte, db int) []byte {
 // Attach connects a sink to the destination dst, or detaches the sink if dst is nil. The first command that the sink
 // receives is preceded by a SELECT. The gate must be held exclusively.
 func (c *Log) Attach(sink *Sink, dst appender) {
-	sink.dst = dst
+	sink.dst, sink.inUnit = dst, false
 	c.sinks = slices.DeleteFunc(c.sinks, func(other *Sink) bool { return other == sink })
 	if dst != nil {
 		sink.DB = -1
@@ -290,6 +347,8 @@ func (c *Log) SetTap(tap Tap) {
 
 // updateHook installs record as the keyspace's Log hook if there is a sink or a tap, and removes the hook otherwise.
 func (c *Log) updateHook() {
+	// A unit that a kill cuts short is harmless only in the journal.
+	c.space.Hooks.TakesPieces = len(c.sinks) == 1 && c.Journal.dst != nil && c.tap == nil
 	c.space.Hooks.Log = nil
 	if len(c.sinks) != 0 || c.tap != nil {
 		c.space.Hooks.Log = c.record
@@ -320,19 +379,6 @@ func (c *Log) SetAOF(f *aof.Log) {
 		c.Attach(&c.File, f)
 	}
 	c.annotateLineage(&c.File)
-}
-
-// SetJournal attaches f as the journal, or detaches the journal if f is nil. It must be called again when the journal
-// begins a new part, which cannot rely on the previous one for its database and lineage. Journal.End is 0 until
-// the next write. The gate must be held exclusively.
-func (c *Log) SetJournal(f *aof.Log) {
-	c.Journal.End.Store(0)
-	if f == nil {
-		c.Attach(&c.Journal, nil)
-	} else {
-		c.Attach(&c.Journal, f)
-	}
-	c.annotateLineage(&c.Journal)
 }
 
 // SetIsMaster sets whether the replication stream consists of this server's own writes from now on. If so, the first

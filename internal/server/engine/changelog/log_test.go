@@ -129,8 +129,8 @@ func TestNewFileSelectsItsDatabase(t *testing.T) {
 // text is an appender that stores everything.
 type text struct{ bytes.Buffer }
 
-func (t *text) Append(unit []byte) int64 {
-	t.Write(unit)
+func (t *text) Append(pieces ...[]byte) int64 {
+	t.Write(bytes.Join(pieces, nil))
 	return int64(t.Len())
 }
 
@@ -176,5 +176,59 @@ func TestFedBytesExcludeSelect(t *testing.T) {
 	w.Log(1, argv...)
 	if want := int64(2 * len(resp.AppendCommandArgs(nil, argv))); w.Record.ReplicatedBytes != want {
 		t.Errorf("%d bytes, want %d", w.Record.ReplicatedBytes, want)
+	}
+}
+
+// Long arguments are not copied into the write buffer, so each sink has to put them back into their places.
+func TestLongArguments(t *testing.T) {
+	l, w, read := begin(t)
+	long := strings.Repeat("x", 8<<10)
+	w.Enter()
+	w.Log(0, []byte("A"), []byte(long+"1"), []byte(long+"2"))
+	w.Log(0, []byte("B"), []byte(long+"3"))
+	w.BeginUnit()
+	w.LogTo = keyspace.ToReplicas
+	w.Log(0, []byte("C"), []byte(long+"4"))
+	w.LogTo = keyspace.ToAll
+	w.Log(1, []byte("D"), []byte(long+"5"), []byte("end"))
+	w.EndUnit()
+	w.Leave()
+	l.SetAOF(nil)
+	file, stream := read()
+	const before, after = "SELECT 0|A 1 2|B 3|MULTI|", "SELECT 1|D 5 end|EXEC"
+	for got, want := range map[string]string{file: before + after, stream: before + "C 4|" + after} {
+		if short := strings.ReplaceAll(got, long, ""); short != want {
+			t.Errorf("got %.100s, want %s", short, want)
+		}
+	}
+}
+
+// A sink that is attached after the first piece of a unit gets the rest as a transaction.
+func TestUnitInPieces(t *testing.T) {
+	l, w, _ := begin(t)
+	l.SetAOF(nil)
+	l.SetIsMaster(false)
+	var journal, late text
+	l.Attach(&l.Journal, &journal)
+	long := strings.Repeat("x", 64<<10)
+	w.CloseGate()
+	w.BeginUnit()
+	w.Log(0, []byte("A"))
+	w.Log(0, []byte("B"), []byte(long))
+	w.Log(1, []byte("C"), []byte(long))
+	if journal.Len() < 2*len(long) {
+		t.Errorf("the journal has only %d bytes before the end of the unit", journal.Len())
+	}
+	l.Attach(&l.File, &late)
+	w.LogLast(1, []byte("D"))
+	w.EndUnit()
+	w.Log(1, []byte("E"))
+	w.OpenAndLeave()
+	for sink, want := range map[*text]string{
+		&journal: "MULTI|SELECT 0|A|B |SELECT 1|C |D|EXEC|E", &late: "MULTI|SELECT 1|D|EXEC|E",
+	} {
+		if got := strings.ReplaceAll(commands(t, sink), long, ""); got != want {
+			t.Errorf("got %.100s, want %s", got, want)
+		}
 	}
 }

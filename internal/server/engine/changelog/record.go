@@ -84,9 +84,9 @@ type placedMessage struct {
 type toCommitter struct{ log *Log }
 
 // Append passes units to the replication stream, and together with Log.messages to the Committer. The caller holds
-// Log.mu.
-func (t toCommitter) Append(units []byte) (end int64) {
-	c := t.log
+// Log.mu. There is one piece, because nothing is borrowed in a Raft group.
+func (t toCommitter) Append(pieces ...[]byte) (end int64) {
+	c, units := t.log, pieces[0]
 	records, start := c.records[:0], 0
 	for _, m := range c.messages {
 		message, _, _ := CutRecord(m.encoded) // LogRecord has encoded it

@@ -147,7 +147,7 @@ func (m *masterStream) checkBufferDrained() {
 // Applied implements engine.Link.
 func (m *masterStream) Applied() {
 	m.recordLackOfDB()
-	m.replicator.changes.AnnotateOffset(m.Loop.Worker)
+	m.replicator.changes.AnnotateOffset(m.Loop.Worker, !m.ScriptSuspended)
 }
 
 // Acknowledge sends REPLCONF ACK. If the AOF is not yet synced up to the current offset, another ACK is sent after the
