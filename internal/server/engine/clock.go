@@ -162,9 +162,14 @@ func (l *Loop) CountCalls(s *Session, row *cmdtable.Row, args [][]byte, n, ns in
 	usage := s.account.On(l.Index)
 	usage.Commands += n
 	usage.CommandNs += ns
-	if l.holds.enabled && row.Flags&cmdtable.Write != 0 && l.Worker.Dirty != l.holds.countedDirty {
+	if row.Flags&cmdtable.Write != 0 && l.Worker.Dirty != l.holds.countedDirty {
 		l.holds.countedDirty = l.Worker.Dirty
-		l.holds.writeNs.Add(ns)
+		if l.holds.enabled {
+			l.holds.writeNs.Add(ns)
+		}
+		if !l.Engine.cheap[row.ID] || ns >= costlyNs {
+			l.holds.costlyWriteNs.Add(ns)
+		}
 	}
 	s.traffic.commands += n
 	l.slowRead = ns >= slowReadNs && row.Flags&cmdtable.ReadOnly != 0

@@ -41,8 +41,9 @@ type replyHolds struct {
 	forJournal bool  // netpoll holds output for the journal instead; see hold_journal.go
 	journalEnd int64 // what the output of this turn may depend on, or 0 if StoreJournal has not been called
 
-	writeNs      atomic.Int64 // see Engine.WriteTime
-	countedDirty int64        // Worker.Dirty when writeNs last grew
+	writeNs       atomic.Int64 // see Engine.WriteTime
+	costlyWriteNs atomic.Int64 // see Engine.CostlyWriteTime
+	countedDirty  int64        // Worker.Dirty when a write was last counted
 }
 
 // WriteTime returns the total time that commands have spent on changing data while replies were held, which is about

@@ -2,6 +2,7 @@ package engine
 
 import (
 	"math"
+	"time"
 
 	"vermilion/internal/net/netpoll"
 )
@@ -78,4 +79,17 @@ func (e *Engine) journalBuffer() int64 {
 		return journal.Memory()
 	}
 	return 0
+}
+
+// costlyNs is the duration from which a command counts as costly although its complexity is constant, as that of a
+// SETBIT is that allocates a large string.
+const costlyNs = int64(5 * time.Millisecond)
+
+// CostlyWriteTime returns the total time of the writes whose cost does not follow from their size in the journal. Any
+// goroutine may call it.
+func (e *Engine) CostlyWriteTime() (total time.Duration) {
+	for _, l := range e.Loops {
+		total += time.Duration(l.holds.costlyWriteNs.Load())
+	}
+	return total
 }

@@ -297,12 +297,15 @@ func (p *Persistence) stopAOF() {
 }
 
 // logClosing reports whether the files of a stopped log are still being written. The caller must hold the gate.
-func (a *aofState) logClosing() bool {
+func (a *aofState) logClosing() bool { return isPending(a.closed) }
+
+// isPending reports whether a channel exists, and has not been closed.
+func isPending(done <-chan struct{}) bool {
 	select {
-	case <-a.closed:
+	case <-done:
 		return false
 	default:
-		return a.closed != nil
+		return done != nil
 	}
 }
 

@@ -53,7 +53,7 @@ type savePoint struct {
 	snapshot   datadir.Snapshot
 	firstPart  int64           // the snapshot supersedes the earlier parts of the journal
 	writer     *journal.Writer // the journal that continues the snapshot, or nil
-	start      int64           // its position in writer
+	start      journalMark     // its instant in writer
 
 	// Set by installRDB or installBase.
 	size      int64 // 0 until the file is installed
@@ -62,13 +62,12 @@ type savePoint struct {
 
 // markSave returns the current instant. w must hold the gate exclusively.
 func (p *Persistence) markSave(w *keyspace.Worker) *savePoint {
-	w.SplitUnit() // only DEBUG RELOAD saves inside a transaction
 	w.Commit()
 	p.followRDBPath()
 	writer := p.cutJournal()
 	point := p.pointWithoutJournal()
 	if writer != nil {
-		point.writer, point.start = writer, writer.PartStart()
+		point.writer, point.start = writer, p.markJournal()
 		point.snapshot.Journal, point.firstPart = writer.Part(), writer.Part().Part
 	}
 	return point

@@ -15,14 +15,54 @@ func (p *Persistence) flushAll(l *engine.Loop, w *keyspace.Worker, lazy bool) {
 	p.CancelSave()
 	w.Dirty += p.space.FlushAll(w, lazy)
 	// A Raft group does not restart from the RDB file, and may yet discard this command.
-	if len(p.cfg.Save) != 0 && !p.engine.InGroup() {
+	if len(p.cfg.Save) == 0 || p.engine.InGroup() {
+		return
+	}
+	if l.ScriptCaller == nil && !p.engine.InExclusiveExec() {
 		l.DeferReplyUntil(p.saveAfterFlush(w))
+		return
+	}
+	// A snapshot at this point would have half of the script or transaction.
+	done := l.DeferReply()
+	l.Post(func() { w.Exclusively(func() { p.saveAfterUnit(w, func() { done(nil) }) }) })
+}
+
+// maxSavedInMemory is the size of the dataset up to which saveAfterFlush takes no noticeable time or memory.
+const maxSavedInMemory = 2 << 20
+
+// saveAfterUnit replaces the RDB file after a script or transaction with FLUSHALL, which may have written any amount
+// since. It calls done afterwards, but does not wait for other work. w must hold the gate exclusively.
+func (p *Persistence) saveAfterUnit(w *keyspace.Worker, done func()) {
+	doneAfter := func(written <-chan struct{}) {
+		go crash.Guarded(func() {
+			<-written
+			done()
+		})()
+	}
+	p.CancelSave()
+	isReady := p.Quiescent() && !p.Incomplete()
+	switch {
+	case isReady && (p.engine.Keys() == 0 || p.space.LiveMemory()+p.space.ColdBytes() <= maxSavedInMemory):
+		doneAfter(p.saveAfterFlush(w))
+	case isReady && (p.running == nil || p.running.IsCanceled()):
+		p.Enqueue(&done, func(w *keyspace.Worker) bool {
+			if p.startScheduledSave(w) {
+				doneAfter(p.saving.Done)
+			} else {
+				done()
+			}
+			return true
+		})
+		p.StartQueued(w)
+	default:
+		p.Enqueue(forSave, p.startScheduledSave)
+		done()
 	}
 }
 
 // saveAfterFlush replaces the RDB file after FLUSHALL, so that a restart does not restore the flushed data. The dataset
-// has no keys, so the snapshot is tiny. It is encoded in memory immediately and written in the background. The returned
-// channel is closed when the write has succeeded or failed. w must hold the gate exclusively.
+// is small, so the snapshot is encoded in memory immediately and written in the background. The returned channel is
+// closed when the write has succeeded or failed. w must hold the gate exclusively.
 func (p *Persistence) saveAfterFlush(w *keyspace.Worker) (written <-chan struct{}) {
 	saver := snapshot.NewSaver(p.space, w, p.cfg, p.FileInfo(), snapshot.Options(p.cfg, p.cfg.RdbVersion))
 	var data []byte

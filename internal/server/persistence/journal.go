@@ -31,11 +31,11 @@ type journalState struct {
 	written  bool                           // this process has had a writer
 	end      int64                          // the last position of the previous writer
 
-	firstPart int64 // of writer
-	hasBase   bool  // a finished snapshot is the base of writer; otherwise a running one will be
-	start     int64 // the position in writer at which the base ends; before its start after a replay
-	baseSize  int64 // of the file
-	baseBytes int64 // see datasetBytes
+	firstPart int64       // of writer
+	hasBase   bool        // a finished snapshot is the base of writer; otherwise a running one will be
+	start     journalMark // of the base; after a replay, it lies before the start of writer
+	baseSize  int64       // of the file
+	baseBytes int64       // see datasetBytes
 
 	err     error // why the journal has stopped although it is wanted, or nil
 	retryAt time.Time
@@ -116,8 +116,19 @@ func (p *Persistence) cutJournal() *journal.Writer {
 	return j.writer.Load()
 }
 
+// A journalMark is an instant in the journal.
+type journalMark struct {
+	position int64
+	work     time.Duration // see Engine.CostlyWriteTime
+}
+
+// markJournal returns the start of the last part, which must have just begun. The gate must be held exclusively.
+func (p *Persistence) markJournal() journalMark {
+	return journalMark{p.journal.writer.Load().PartStart(), p.engine.CostlyWriteTime()}
+}
+
 // setJournalBase records that the running journal has a base. The gate must be held exclusively.
-func (p *Persistence) setJournalBase(start, size int64) {
+func (p *Persistence) setJournalBase(start journalMark, size int64) {
 	j := &p.journal
 	if j.hasBase {
 		j.delay = 0 // it has worked from one snapshot to the next
@@ -146,7 +157,7 @@ func (p *Persistence) rebaseJournal(order datadir.Order) {
 	}
 	p.removeParts(p.dir, 0, at.Part)
 	p.startJournal(at, 0)
-	p.setJournalBase(p.journal.end, p.fileSize(p.dir.RDB))
+	p.setJournalBase(p.markJournal(), p.fileSize(p.dir.RDB))
 }
 
 // stopJournal stops the journal, and closes its files in the background. It then removes the parts from the number
@@ -186,6 +197,9 @@ func (p *Persistence) stopJournal(removeFrom int64) {
 
 // lastPart is beyond the number of any part.
 const lastPart = 1 << 62
+
+// journalIsClosing reports whether stopJournal has yet to finish with the files. The caller must hold the gate.
+func (p *Persistence) journalIsClosing() bool { return isPending(p.journal.closed) }
 
 // awaitJournalClosed waits until stopJournal has finished with the files. The caller must hold the gate.
 func (p *Persistence) awaitJournalClosed() {
@@ -242,9 +256,15 @@ func (p *Persistence) journalBlocksSnapshot() bool {
 func (p *Persistence) datasetBytes() int64 { return p.space.UsedMemory() + p.space.ColdBytes() }
 
 // freeJournal removes the journal if err says that a snapshot has found the disk full, and reports whether it is worth
-// trying again. The gate must be held exclusively.
-func (p *Persistence) freeJournal(err error) bool {
-	if !isDiskFull(err) || !p.journalBlocksSnapshot() {
+// trying again. It is, too, if the snapshot had a journal beside it that has gone since. The gate must be held
+// exclusively.
+func (p *Persistence) freeJournal(err error, hadJournal bool) bool {
+	if !isDiskFull(err) {
+		return false
+	}
+	p.awaitJournalClosed()
+	hasGone := hadJournal && p.dir.Size(lastPart) == 0
+	if !hasGone && !p.journalBlocksSnapshot() {
 		return false
 	}
 	p.failJournal(err)
@@ -299,11 +319,23 @@ func (p *Persistence) journalSize() int64 {
 	if writer == nil || !p.journal.hasBase {
 		return 0
 	}
-	return writer.End() - p.journal.start
+	return writer.End() - p.journal.start.position
 }
 
+const (
+	// loadTimePerByte is roughly what loading takes for each byte of memory, if the keys are small.
+	loadTimePerByte = 10 * time.Nanosecond
+	// minReplayTime is the time for a replay that is not worth a snapshot, however small the dataset is.
+	minReplayTime = 100 * time.Millisecond
+)
+
+// journalIsOutgrown reports whether a snapshot would take less space than the journal, or less time at a start. The
+// caller must hold the gate.
 func (p *Persistence) journalIsOutgrown() bool {
-	return p.journalSize() > max(p.journal.baseSize, int64(p.cfg.AutoAofRewriteMinSize))
+	j := &p.journal
+	loadTime := max(time.Duration(p.datasetBytes())*loadTimePerByte, minReplayTime)
+	return p.journalSize() > max(j.baseSize, int64(p.cfg.AutoAofRewriteMinSize)) ||
+		(j.hasBase && p.engine.CostlyWriteTime()-j.start.work > loadTime)
 }
 
 // journalNeedsSnapshot reports whether the journal lacks a base, has outgrown it, or has to follow a change of dir or

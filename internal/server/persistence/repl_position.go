@@ -6,6 +6,7 @@ import (
 
 	"vermilion/internal/persist/rdb"
 	"vermilion/internal/protocol/replication"
+	"vermilion/internal/server/engine/changelog"
 )
 
 // auxLineage names the auxiliary field of an RDB file that holds the dataset's replication.Lineage.
@@ -67,6 +68,16 @@ func (p *Persistence) continueFromRDB(m *savedStream) {
 			p.changes.Replicate(k.db, []byte("DEL"), []byte(k.name))
 		}
 		m.expired = nil
+	}
+}
+
+// continueFromJournal continues after replayed writes. Only a replica records their exact position, which counts only
+// if the base could be resumed from. The gate must be held exclusively.
+func (p *Persistence) continueFromJournal(base *savedStream, read *changelog.LineageReader) {
+	if at, ok := read.Position(); ok && base.ID != "" && p.engine.IsReplica() {
+		p.continueFromRDB(&savedStream{Position: at, lineage: read.Lineage()})
+	} else {
+		p.continueFromAOF(read.Lineage(), 0)
 	}
 }
 

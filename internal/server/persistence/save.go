@@ -49,6 +49,7 @@ type BackgroundSave struct {
 	// forJournal is set if only the journal needs it; see saveForJournal.
 	forJournal    bool
 	isJournalBase bool // it leaves the RDB file alone
+	hadJournal    bool // a journal took space when it began
 	// walkers are the workers that traverse the keyspace; see walkers.go. If another worker is about to modify a key
 	// that they have not reached, that worker encodes the key first.
 	walkers []*keyspace.Worker
@@ -204,7 +205,7 @@ func (p *Persistence) SaveNow(w *keyspace.Worker) error {
 		return errUncommitted
 	}
 	point, err := p.writeRDB(w)
-	if p.freeJournal(err) {
+	if p.freeJournal(err, false) {
 		point, err = p.writeRDB(w)
 	}
 	if err != nil {
@@ -282,7 +283,7 @@ func (p *Persistence) startSave(w *keyspace.Worker, forJournal bool) {
 	point := p.markSave(w)
 	b := p.BeginRDB(w, snapshot.Options(p.cfg, p.cfg.RdbVersion))
 	p.saving, b.isBGSAVE = b, true
-	b.point, b.forJournal = point, forJournal
+	b.point, b.forJournal, b.hadJournal = point, forJournal, point.writer != nil || p.journalIsClosing()
 	// At startup, the data comes from the AOF, and SHUTDOWN NOSAVE must not return to the file that was passed over.
 	b.isJournalBase = forJournal && !p.engine.Loading()
 	p.log.Noticef("Background saving started by pid %d", os.Getpid())
@@ -532,7 +533,7 @@ func (p *Persistence) finishSave(w *keyspace.Worker, b *BackgroundSave, err erro
 	case b.forJournal:
 		p.log.Warningf("%v", err)
 		p.postponeJournal(err)
-	case p.freeJournal(err):
+	case p.freeJournal(err, b.hadJournal):
 		p.log.Warningf("%v. Trying again without the journal.", err)
 		p.Enqueue(forSave, p.startScheduledSave)
 	default:

@@ -22,9 +22,10 @@ type Startup struct {
 	settings datadir.Settings
 	aof      aof.Options
 
-	plan     datadir.Plan
-	parts    []journal.Part // those that were replayed
-	commands int64          // in those parts
+	plan       datadir.Plan
+	parts      []journal.Part // those that were replayed
+	commands   int64          // in those parts
+	replayTime time.Duration
 }
 
 // NewStartup records which files to load. The server accepts clients before it loads its data, and one that changes
@@ -137,7 +138,9 @@ func (s *Startup) loadWithJournal(state *Loading) (err error) {
 			}
 		}
 		lineage.Base(state.Stream.Lineage())
+		began := time.Now()
 		err = s.replayParts(h)
+		s.replayTime = time.Since(began)
 	})
 	if err != nil {
 		return err
@@ -148,7 +151,7 @@ func (s *Startup) loadWithJournal(state *Loading) (err error) {
 		if s.commands == 0 {
 			p.continueFromRDB(&state.Stream)
 		} else {
-			p.continueFromAOF(lineage.Lineage(), 0)
+			p.continueFromJournal(&state.Stream, &lineage)
 		}
 	})
 	return nil
@@ -280,7 +283,8 @@ func (s *Startup) openJournal(err error) {
 		replayed, last = replayed+part.Length, part.Length
 	}
 	p.startJournal(journal.Position{ID: s.plan.Journal.ID, Part: p.journal.nextPart}, last)
-	p.setJournalBase(p.journal.end-replayed, p.fileSize(s.basePath()))
+	now := p.markJournal()
+	p.setJournalBase(journalMark{now.position - replayed, now.work - s.replayTime}, p.fileSize(s.basePath()))
 }
 
 // Finish leaves the loading state. The gate must be held exclusively.
