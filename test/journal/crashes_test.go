@@ -58,7 +58,7 @@ func crashRepeatedly(t *testing.T, options string, crash func(*world.Node), mayL
 					crashAt(n, 1+w.Rand.Int64N(50), crash, n.Spawn)
 				}
 				n.Start()
-				h.check(t, n, deadline)
+				h.check(t, n.Client(), deadline)
 			}
 		})
 	}
@@ -142,9 +142,8 @@ func (h *history) write(t *testing.T, c *oracle.Client, rng *rand.Rand) {
 }
 
 // check compares the server with the history, and forgets the writes after the deadline that it has lost.
-func (h *history) check(t *testing.T, n *world.Node, deadline time.Time) {
+func (h *history) check(t *testing.T, c *oracle.Client, deadline time.Time) {
 	t.Helper()
-	c := n.Client()
 	defer c.Close()
 	log := c.Must(t, "LRANGE", "log", "0", "-1").Elems
 	c.Must(t, "SELECT", "1")

@@ -33,6 +33,10 @@ func mapShared(f *os.File, size int64) (Mapping, error) {
 	if err != nil {
 		return nil, err
 	}
+	// A fault on a page that is not in memory locks the address space in any kernel; see faultsLockOnlyTheMapping.
+	if err := unix.Mlock(memory); err != nil {
+		return nil, errors.Join(err, unix.Munmap(memory))
+	}
 	return &sharedMapping{f, memory}, nil
 }
 

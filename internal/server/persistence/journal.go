@@ -93,9 +93,10 @@ func (p *Persistence) startJournal(at journal.Position, previous int64) {
 	p.changes.SetJournal(writer)
 }
 
-// maxJournalBacklog returns the bytes that may wait in memory for the disk. The caller must hold the gate.
+// maxJournalBacklog returns the bytes that may wait in memory for the disk. What is free below the memory limit
+// does not count, because the writes that fill the backlog may take that too.
 func (p *Persistence) maxJournalBacklog() int64 {
-	return min(p.engine.Memory().Budget(memory.Replicas)/2, 64<<20)
+	return min(p.engine.PlannedLimit().Allowance(memory.Replicas)/2, 64<<20)
 }
 
 // cutJournal lets a part of the journal begin now, for a snapshot, and starts the journal if necessary. It returns nil
