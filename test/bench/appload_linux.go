@@ -14,9 +14,11 @@ import (
 	"vermilion/test/oracle"
 )
 
-// measureApps measures the application workloads. The servers run with their default settings: over TCP, on all
-// cores, with the default number of event loops.
-func measureApps(b *bench) ([]*table, error) {
+// measureApps measures the application workloads. The servers run over TCP, on all cores, with the default number of
+// event loops.
+func measureApps(b *bench) ([]*table, error) { return b.inBothSettings(appsTable) }
+
+func appsTable(b *bench) (*table, error) {
 	rounds, n := appRounds(b), size(b, appOperations)
 	t := b.newCostTable("%s", appCaption(rounds, n))
 	servers, err := b.startAll(startTCP, nil)
@@ -24,7 +26,7 @@ func measureApps(b *bench) ([]*table, error) {
 		return nil, err
 	}
 	defer stopAll(servers...)
-	return []*table{t}, compareApps(t, rounds, servers, apps, n)
+	return t, compareApps(t, rounds, servers, apps, n)
 }
 
 // appOperations is the number of operations in a round of an application workload.
@@ -42,7 +44,9 @@ func appCaption(rounds, n int) string {
 func compareApps(t *table, rounds int, servers []*server, workloads []app, n int) error {
 	for _, a := range workloads {
 		name := fmt.Sprintf("%s, %d workers", a.name, a.workers)
-		err := compareOne(t, rounds, servers, name, func(srv *server) (float64, error) { return a.drive(srv, n) })
+		err := compareOne(t, rounds, servers, name, func(srv *server) (float64, error) {
+			return srv.withSnapshots(n, func() (float64, error) { return a.drive(srv, n) })
+		})
 		if err != nil {
 			return err
 		}

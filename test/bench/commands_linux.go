@@ -12,6 +12,7 @@ type benchmark struct {
 	name     string
 	pipeline int
 	n        int      // number of commands, chosen so that a run takes about half a second
+	keys     int      // number of distinct keys; 0 for keySpace
 	args     []string // for redis-benchmark
 	prefill  string   // a test of redis-benchmark that creates the data, or ""
 	config   []string // for the server
@@ -60,7 +61,9 @@ func (c benchmark) title() string {
 const commandClients = 50
 
 // measureCommands measures the CPU time of common commands, with each server pinned to one core.
-func measureCommands(b *bench) ([]*table, error) {
+func measureCommands(b *bench) ([]*table, error) { return b.inBothSettings(commandsTable) }
+
+func commandsTable(b *bench) (*table, error) {
 	t := b.newCostTable("CPU time per command in µs, with %d clients and %s random keys. Medians of %d rounds.",
 		commandClients, thousands(keySpace), b.rounds)
 	t.chart = &chart{title: "CPU time per command", subtitle: "Microseconds on one core; less is better."}
@@ -72,7 +75,7 @@ func measureCommands(b *bench) ([]*table, error) {
 			t.chart.rows = append(t.chart.rows, c.title())
 		}
 	}
-	return []*table{t}, nil
+	return t, nil
 }
 
 func (c benchmark) measure(b *bench, t *table) error {
@@ -86,19 +89,20 @@ func (c benchmark) measure(b *bench, t *table) error {
 			return err
 		}
 		if c.prefill != "" {
-			fill := load{args: builtin(c.prefill), n: size(b, 3*keySpace), pipeline: 64, conns: 20, cpus: loadCPU}
+			fill := load{args: builtin(c.prefill), n: size(b, 3*keySpace), keys: c.keys, pipeline: 64, conns: 20,
+				cpus: loadCPU}
 			if _, err := fill.drive(srv.PID(), srv.Addr); err != nil {
 				return err
 			}
 		}
 	}
-	l := load{args: c.args, n: size(b, c.n), pipeline: c.pipeline, conns: commandClients, cpus: loadCPU}
+	l := load{args: c.args, n: size(b, c.n), keys: c.keys, pipeline: c.pipeline, conns: commandClients, cpus: loadCPU}
 	return compareOne(t, b.rounds, servers, c.title(), func(srv *server) (float64, error) {
 		if c.prefill == "" {
 			if _, err := srv.do("FLUSHALL"); err != nil {
 				return 0, err
 			}
 		}
-		return l.drive(srv.PID(), srv.Addr)
+		return srv.withSnapshots(l.n, func() (float64, error) { return l.drive(srv.PID(), srv.Addr) })
 	})
 }

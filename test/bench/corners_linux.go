@@ -65,6 +65,7 @@ var corners = []corner{
 
 // measureCorners measures the CPU time per command of the workloads in corners.
 func measureCorners(b *bench) ([]*table, error) {
+	b = b.withDefaults()
 	t := b.newCostTable("CPU time per command in µs, with one client over TCP. Medians of %d rounds.", b.rounds)
 	for _, c := range corners {
 		if err := c.measure(b, t); err != nil {
@@ -101,11 +102,14 @@ func (c corner) measure(b *bench, t *table) error {
 		name += fmt.Sprint(", pipeline of ", len(c.commands))
 	}
 	return compareOne(t, b.rounds, servers, name, func(srv *server) (float64, error) {
-		return cpuPer(srv.PID(), repeats*len(c.commands), func() (err error) {
-			for i := 0; i < repeats && err == nil; i++ {
-				err = roundTrip(srv.client, request, len(c.commands))
-			}
-			return err
+		n := repeats * len(c.commands)
+		return srv.withSnapshots(n, func() (float64, error) {
+			return cpuPer(srv.PID(), n, func() (err error) {
+				for i := 0; i < repeats && err == nil; i++ {
+					err = roundTrip(srv.client, request, len(c.commands))
+				}
+				return err
+			})
 		})
 	})
 }

@@ -24,6 +24,10 @@
 //	| server | <-----> | redis-benchmark |     one server is under load at a time;
 //	+--------+ socket  +-----------------+     the others are idle
 //
+// The sections commands, journal, apps, tls and corners use the default save rules, and add a column for Redis with an
+// AOF. A round is too short for these rules, so it is charged its share of a snapshot that follows it, with the time of
+// child processes. The other sections use save "".
+//
 // Each round measures all servers, one after the other, and the order rotates between rounds. Noise that lasts longer
 // than a round therefore affects all servers equally.
 //

@@ -22,8 +22,9 @@ const keySpace = 100_000
 // server is a running server with a connection to it.
 type server struct {
 	*oracle.Server
-	client *oracle.Client
-	opts   oracle.Options
+	client       *oracle.Client
+	opts         oracle.Options
+	hasSaveRules bool
 	// dialApp opens a connection for an application workload.
 	dialApp func() (*oracle.Client, error)
 }
@@ -76,13 +77,16 @@ func (b *bench) startAll(start starter, set *unix.CPUSet, args ...string) (serve
 	if set != nil {
 		args = append([]string{"--io-threads", "1"}, args...)
 	}
+	if b.hasDefaults {
+		args = append([]string{"--save", defaultSave}, args...)
+	}
 	for _, bin := range b.servers {
 		srv, err := start(bin, set, args...)
 		if err != nil {
 			stopAll(servers...)
 			return nil, err
 		}
-		servers = append(servers, srv)
+		srv.hasSaveRules, servers = b.hasDefaults, append(servers, srv)
 	}
 	return servers, nil
 }

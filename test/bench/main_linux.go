@@ -56,6 +56,8 @@ type bench struct {
 	rounds  int
 	quick   bool
 	page    string // the file to update, or ""
+
+	hasDefaults bool // see withDefaults
 }
 
 // size returns a number of keys or commands, or a duration, reduced for -quick.
@@ -79,6 +81,10 @@ func (b *bench) newTable(caption string, args ...any) *table {
 func (b *bench) newCostTable(caption string, args ...any) *table {
 	t := b.newTable(caption, args...)
 	t.ratios = len(t.columns) > 1
+	if b.hasDefaults {
+		t.caption += " Default settings, with snapshots counted. The ratio leaves out the AOF."
+		t.beside = 1
+	}
 	return t
 }
 

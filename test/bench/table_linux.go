@@ -17,6 +17,7 @@ type table struct {
 	columns []string
 	rows    []row
 	ratios  bool   // add a column with the first figure divided by the lowest of the others
+	beside  int    // the number of columns at the end that the ratio leaves out
 	chart   *chart // may be nil
 }
 
@@ -86,7 +87,7 @@ func (t *table) line(r row) string {
 		line += " " + formatFigure(figure) + " |"
 	}
 	if t.ratios {
-		line += fmt.Sprintf(" **%.2f** |", r.figures[0]/slices.Min(r.figures[1:]))
+		line += fmt.Sprintf(" **%.2f** |", r.figures[0]/slices.Min(r.figures[1:len(r.figures)-t.beside]))
 	}
 	return line
 }

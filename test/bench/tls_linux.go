@@ -44,6 +44,7 @@ func measureTLS(b *bench) ([]*table, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create a certificate: %w", err)
 	}
+	b = b.withDefaults()
 	servers, err := b.startAll(id.start, nil)
 	if err != nil {
 		return nil, err
