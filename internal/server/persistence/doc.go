@@ -18,8 +18,8 @@
 //
 // # Journal
 //
-// A server with save rules and without an AOF passes its writes to a journal.Writer, and waits for it before replies
-// are sent. Each snapshot for the RDB file takes a savePoint, at which the journal begins a new part; see directory.go.
+// A server with save rules and without an AOF passes its writes to a journal.Writer; see engine/hold_journal.go for
+// the replies. Each snapshot for the RDB file takes a savePoint, at which the journal begins a part; see directory.go.
 // Whatever changes the dataset without being logged stops the journal, which then starts again with a file that has
 // been loaded, or with a snapshot; see journal.go.
 //

@@ -170,8 +170,8 @@ func (g *Scripting) StopCoroutine(loop *engine.Loop) bool {
 	return true
 }
 
-// AbandonCoroutine is StopCoroutine for a loop that has left its thread already. The result ends the coroutine, and must
-// be called on that thread. No command may be suspended.
+// AbandonCoroutine is StopCoroutine for a loop that has left its thread already. The result ends the coroutine, and
+// must be called on that thread. No command may be suspended.
 func (g *Scripting) AbandonCoroutine(loop *engine.Loop) (stop func()) {
 	l := g.forLoop(loop)
 	stop, l.coro = l.coro.stop, coroutine{}
