@@ -67,7 +67,7 @@ func faultsLockOnlyTheMapping() bool {
 }
 
 // nextBusHandler is the handler to which the one in assembly passes all signals that copyBytes has not caused.
-var nextBusHandler uintptr
+var nextBusHandler uintptr //nolint:unused // the assembly reads it
 
 // handleBusErrors installs the handler of SIGBUS, and reports whether it could.
 func handleBusErrors() bool {

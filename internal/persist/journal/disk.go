@@ -83,7 +83,7 @@ func (w *Writer) step(goal int64) error {
 	file, data := w.disk.open[len(w.disk.open)-1], q.slice(q.start, goal)
 	var err error
 	w.onDisk(func() { _, err = file.Write(data) })
-	if err != nil {
+	if err != nil || w.err != nil {
 		return err
 	}
 	q.drop(q.start+int64(len(data)), w.ring.inUse != nil)

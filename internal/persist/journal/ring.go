@@ -108,7 +108,7 @@ func (w *Writer) storeInRing() {
 	w.mu.Lock()
 	mapping, from, to := r.mapping, w.kept.Load(), w.queue.end
 	// A store must not overwrite what the part does not have yet.
-	if mapping == nil || len(w.cuts) != 0 || w.queue.size() > ringSize || from >= goal {
+	if mapping == nil || w.err != nil || len(w.cuts) != 0 || w.queue.size() > ringSize || from >= goal {
 		w.mu.Unlock()
 		return
 	}

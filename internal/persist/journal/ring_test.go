@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -175,7 +176,7 @@ func TestBacklogIsBounded(t *testing.T) {
 				return nil
 			})
 			w.Append(false, set(strings.Repeat("x", 2*ringSize)))
-			if w.Memory() > blockSize || w.Err() != wantErr {
+			if w.Memory() > blockSize || !errors.Is(w.Err(), wantErr) {
 				t.Errorf("writes of %v: %d bytes wait beyond the limit, and the error is %v", delay, w.Memory(), w.Err())
 			}
 		})

@@ -149,7 +149,7 @@ func (w *Writer) enqueue(p []byte) {
 			w.changed.Wait()
 		case len(p) != 0: // let the other goroutines proceed during a long copy
 			w.mu.Unlock()
-			w.mu.Lock() //nolint:staticcheck // see above
+			w.mu.Lock()
 		}
 	}
 }
@@ -225,7 +225,7 @@ func (w *Writer) publish() {
 // fail records an error, unless it is nil. The caller must hold mu.
 func (w *Writer) fail(err error) {
 	if w.err == nil && err != nil {
-		w.err = err
+		w.err, w.queue.blocks = err, nil // a disk that hangs must not keep the memory
 		w.work.Signal()
 		w.publish()
 	}

@@ -232,9 +232,9 @@ func (c *Log) DurableEnd() int64 {
 
 // deliver appends the accepted commands of r to a sink. The caller must hold mu.
 func (c *Log) deliver(sink *Sink, r *keyspace.Record) {
-	units, borrowed, start, inUnit := r.Text, r.Borrowed, 0, false
+	units, borrowed, start, inUnit := r.Text, r.Borrowed, 0, sink.inUnit
 	for _, cmd := range r.Commands {
-		if sink.inUnit || cmd.DB != sink.DB || cmd.To == keyspace.ToGroup ||
+		if (cmd.IsMulti && inUnit) || cmd.DB != sink.DB || cmd.To == keyspace.ToGroup ||
 			!sink.Accepts(cmd.To, r.Text[start:cmd.End]) {
 			units, inUnit = c.filter(sink, r)
 			borrowed = c.borrowed
