@@ -17,8 +17,9 @@ const (
 	ringSize = 2 << 20
 	// minFreeForRing is the free space below which a part gets no ring, so that the ring never fills the disk.
 	minFreeForRing = 8 * ringSize
-	// ringRest is how long the ring is not used after a store has had to wait for the disk.
-	ringRest = 10 * time.Second
+	// After a store that has taken long, the ring is not used for a time that grows within this range while that keeps
+	// happening. It begins short, because the thread may only have waited for a core.
+	minRest, maxRest = 250 * time.Millisecond, 16 * time.Second
 	// maxSpins is how often a store looks whether that of another goroutine has ended: for some tens of microseconds.
 	maxSpins = 20_000
 )
@@ -29,6 +30,7 @@ type ring struct {
 	part    int64        // 0 once the file has been removed
 	start   int64        // the position of the part
 	inUse   fsys.Mapping // that of a store in progress, which also reads the blocks of the queue
+	rest    time.Duration
 	restsTo time.Time
 
 	isTaken   atomic.Bool // a goroutine is in storeInRing, and owns pieces
@@ -92,8 +94,12 @@ func (w *Writer) Store() func() {
 func (w *Writer) AvoidRing() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.ring.restsTo = time.Now().Add(ringRest)
-	w.ring.isResting.Store(true)
+	r, now := &w.ring, time.Now()
+	if r.rest = min(4*r.rest, maxRest); now.Sub(r.restsTo) > time.Second {
+		r.rest = minRest
+	}
+	r.restsTo = now.Add(r.rest)
+	r.isResting.Store(true)
 }
 
 func (w *Writer) storeInRing() {

@@ -182,3 +182,24 @@ func TestBacklogIsBounded(t *testing.T) {
 		})
 	}
 }
+
+func TestRingRestsLongerIfItKeepsBlocking(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		w := begin(t, faulty.New(1))
+		rest := func() time.Duration {
+			began := time.Now()
+			w.AvoidRing()
+			for w.Append(false, set("a")); w.Store() == nil; w.Append(false, set("a")) {
+				time.Sleep(minRest / 2)
+				w.Tick(time.Now(), minRest/2)
+				synctest.Wait()
+			}
+			return time.Since(began)
+		}
+		first, second := rest(), rest()
+		time.Sleep(time.Minute)
+		if later := rest(); second < 2*first || later != first {
+			t.Errorf("the ring rests for %v, then for %v, and much later for %v", first, second, later)
+		}
+	})
+}
