@@ -17,6 +17,8 @@ const (
 	savePeriod = time.Minute
 	// minOutgrownJournal is the default of auto-aof-rewrite-min-size.
 	minOutgrownJournal = 64 << 20
+	// pollPeriod is how often INFO is asked whether a snapshot has ended.
+	pollPeriod = 20 * time.Millisecond
 )
 
 // withDefaults returns a copy of b whose servers have the default save rules. Its tables get a column for the first of
@@ -64,7 +66,7 @@ func (s *server) withSnapshots(n int, load func() (float64, error)) (float64, er
 	if err != nil || info["rdb_changes_since_last_save"] == 0 {
 		return writing / float64(n), err
 	}
-	saving, err := s.cpuUntilIdle(func() error { return replyErr(s.client.Do("BGSAVE")) })
+	saving, err := s.cpuUntilIdle(s.save)
 	file, statErr := os.Stat(filepath.Join(s.Dir, "dump.rdb"))
 	if err = cmp.Or(err, statErr); err != nil {
 		return 0, err
@@ -72,6 +74,16 @@ func (s *server) withSnapshots(n int, load func() (float64, error)) (float64, er
 	share := max(took.Seconds()/savePeriod.Seconds(),
 		info["journal_current_size"]/float64(max(file.Size(), minOutgrownJournal)))
 	return (writing + share*saving) / float64(n), nil
+}
+
+// save starts a background save. A rule or a rewrite of the AOF may have started a child just before.
+func (s *server) save() error {
+	for ; ; time.Sleep(pollPeriod) {
+		r, err := s.client.Do("BGSAVE")
+		if !r.IsErrorWith("already in progress") && !r.IsErrorWith("Another child process") {
+			return replyErr(r, err)
+		}
+	}
 }
 
 // cpuUntilIdle returns the microseconds of CPU time that the server and its children use for work, and for the snapshot
@@ -86,7 +98,7 @@ func (s *server) cpuUntilIdle(work func() error) (float64, error) {
 	}
 	var after map[string]float64
 	own, err := cpuPer(s.PID(), 1, func() (err error) {
-		for err = work(); err == nil; time.Sleep(20 * time.Millisecond) {
+		for err = work(); err == nil; time.Sleep(pollPeriod) {
 			if after, err = s.info(); after["rdb_bgsave_in_progress"]+after["aof_rewrite_in_progress"] == 0 {
 				break
 			}
