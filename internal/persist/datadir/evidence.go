@@ -38,7 +38,7 @@ func (e evidence) compare(f file, recorded identity) []fate {
 	case f.ModTime <= recorded.ModTime, own.ModTime > e.ModTime, f.isTouched():
 		return []fate{unchanged}
 	// It has been overwritten with the same bytes, or by touch -m. That is too little to give up a later AOF.
-	case f.isOverwritten() && e.NextRDB.Order != AOFIsLater:
+	case f.isOverwritten() && (e.NextRDB.Order != AOFIsLater || e.hasBase):
 		return []fate{placed}
 	}
 	return []fate{unchanged, placed}
