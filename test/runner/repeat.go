@@ -60,7 +60,7 @@ func repeatRun(p *project, tests map[string][]string, count int) []phase {
 			continue
 		}
 		phases[i].run = func(j *job) error {
-			err := besideBusyLoops(func() error { return pass.run(j) })
+			err := withBusyLoops(func() error { return pass.run(j) })
 			if slices.ContainsFunc(j.tests, func(t testResult) bool { return t.skipped == "" }) {
 				hasRun.Store(true)
 			}
@@ -78,8 +78,8 @@ func repeatRun(p *project, tests map[string][]string, count int) []phase {
 // spinning lets one phase at a time have busy loops.
 var spinning sync.Mutex
 
-// besideBusyLoops calls run while two threads for each core spin.
-func besideBusyLoops(run func() error) error {
+// withBusyLoops calls run while two threads for each core spin.
+func withBusyLoops(run func() error) error {
 	spinning.Lock()
 	defer spinning.Unlock()
 	loops := 2 * runtime.NumCPU()
