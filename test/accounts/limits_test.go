@@ -113,6 +113,25 @@ func TestDelayedClientThatHasClosed(t *testing.T) {
 	})
 }
 
+// A delayed client times out, and writes again while a part of its pipeline has yet to run.
+func TestDelayedWriteUndoesNoLaterOne(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world.World) {
+		n := w.Start("server", "--enable-debug-command", "yes")
+		n.Must(setUser("u", "max-cpu-percent=10")...)
+		first, second := logIn(t, w, n.Addr(), "u"), logIn(t, w, n.Addr(), "u")
+		first.Write(oracle.AppendCommand(flood("s", 20, 20*time.Millisecond), "SET", "k", "old"))
+		time.Sleep(time.Second)
+		first.Close()
+		time.Sleep(time.Millisecond)
+		n.Must("SET", "other", "user")
+		n.Want("0", "EXISTS", "k") // another user has not had to wait
+		second.Must(t, "SET", "k", "new")
+		oracle.Await(t, n, "20", "XLEN", "s")
+		time.Sleep(time.Second)
+		n.Want("new", "GET", "k")
+	})
+}
+
 // A debt of the default user holds up no login, no replica and no administrator, and ends with the limit.
 func TestDebtOfDefaultUser(t *testing.T) {
 	simulate(t, func(t *testing.T, w *world.World) {

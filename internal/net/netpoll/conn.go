@@ -1,11 +1,8 @@
 package netpoll
 
 import (
-	"errors"
-	"io"
 	"net"
 	"sync/atomic"
-	"syscall"
 )
 
 // Conn is one connection. Except for the fields of Info, it may be used only on its loop's goroutine. After
@@ -27,11 +24,12 @@ type Conn struct {
 	// NeverHold exempts the connection's output from Loop.HoldOutput. The handler may set it in Open.
 	NeverHold bool
 
-	// DropAbandoned closes the connection, and drops its input, if the client gives up (see Hangup). It overrides
-	// IgnoreHangup. The handler may set it in Open, and must then call MayRun.
+	// DropAbandoned closes the connection, and drops its input, if the client gives up (see Hangup). It does so
+	// whatever has delayed the input, and overrides Pause.Hangup. The handler may set it in Open, and must then call
+	// MayRun.
 	DropAbandoned bool
 	client        clientWatch
-	onHangup      func(Hangup) // see OnHangup
+	onHangup      func() // see OnHangup
 
 	loop *Loop
 	link link
@@ -57,18 +55,20 @@ type Conn struct {
 	offset                int64       // the log offset for which the output of this turn must wait; see hold.go
 	held                  *heldOutput // usually nil
 
-	whenSent     func()
-	err          error // reason for closing, once closed
-	closed       bool  // no more input or output; Handler.Closed will be called
-	finishing    bool  // set by CloseAfterReply: no more input, close when all output is written
-	paused       bool
-	buffering    bool // paused by PauseAndBuffer
-	ignoreHangup bool // see IgnoreHangup
-	hasEnough    bool // KeepInput was called during the last call of Data
-	dirty        bool // has output to send, and is listed in loop.dirty
-	resumed      bool // has input due for delivery, and is listed in loop.resumed or loop.deferred
+	whenSent  func()
+	err       error // reason for closing, once closed
+	closed    bool  // no more input or output; Handler.Closed will be called
+	finishing bool  // set by CloseAfterReply: no more input, close when all output is written
+	paused    bool
+	pause     Pause // the zero value unless paused
+	hasEnough bool  // the last call of Data has paused with EnoughInput
+	dirty     bool  // has output to send, and is listed in loop.dirty
+	resumed   bool  // has input due for delivery, and is listed in loop.resumed or loop.deferred
 
-	outlivesPeer atomic.Bool // see OutlivePeer; also read by the writer of a stream
+	// outlivesPeer makes a failed write drop the output instead of closing the connection, which then ends with its
+	// input.
+	outlivesPeer bool
+	writeFailed  atomic.Bool // set by the writer of a stream
 }
 
 // link is the transport of a connection: a descriptor in an epoll set, or a net.Conn with its goroutines.
@@ -188,80 +188,6 @@ func (c *Conn) noteSent() {
 		c.loop.sent = append(c.loop.sent, c)
 	}
 }
-
-// PauseRead stops calls of Data. Input that arrives is kept for later. A hangup by the peer still closes the
-// connection.
-func (c *Conn) PauseRead() {
-	if !c.paused && !c.closed {
-		c.paused = true
-		c.link.updateReading()
-	}
-}
-
-// PauseAndBuffer is like PauseRead, but the connection goes on reading. It is for a pause that may have no end, because
-// the peer's FIN cannot overtake input for which the socket has no room. Options.PausedInput must limit the input.
-func (c *Conn) PauseAndBuffer() {
-	c.buffering = true
-	c.PauseRead()
-}
-
-// reportInput calls Options.PausedInput if PauseAndBuffer is in force.
-func (c *Conn) reportInput() {
-	if c.buffering {
-		c.loop.poll.opts.PausedInput(c)
-	}
-}
-
-// ReadAheadLen returns the number of buffered input bytes that InputCap does not cover.
-func (c *Conn) ReadAheadLen() int { return c.link.readAheadLen() }
-
-// ResumeRead ends PauseRead. Unconsumed input is passed to Data in the next turn, even if no more has arrived.
-func (c *Conn) ResumeRead() {
-	if c.closed || c.finishing {
-		return
-	}
-	c.checkClientIfDue()
-	if !c.resumed {
-		c.resumed = true
-		c.loop.resumed = append(c.loop.resumed, c)
-	}
-	if c.paused {
-		c.paused, c.ignoreHangup = false, false
-		c.buffering = false
-		c.link.updateReading()
-	}
-}
-
-// IgnoreHangup keeps a paused connection open even if the peer hangs up. It applies to the current pause or, if the
-// connection is not paused, to the next one. When that pause ends, the input received before the hangup is passed to
-// Data.
-func (c *Conn) IgnoreHangup() { c.ignoreHangup = true }
-
-// KeepInput is like IgnoreHangup, for a handler that consumes its input in many small steps, with a pause after each.
-// It must be called during Data, which must leave input unconsumed. Nothing more is read before the next call of Data,
-// so the input does not pile up. It implies OutlivePeer.
-func (c *Conn) KeepInput() {
-	c.ignoreHangup, c.hasEnough = true, true
-	c.OutlivePeer()
-}
-
-// OutlivePeer makes the connection drop output that cannot be written, instead of closing. It then ends with its input.
-func (c *Conn) OutlivePeer() { c.outlivesPeer.Store(true) }
-
-// endsInput reports whether the error of a read is to be treated as EOF.
-func (c *Conn) endsInput(err error) bool {
-	return err == io.EOF || (c.outlivesPeer.Load() && errors.Is(err, syscall.ECONNRESET))
-}
-
-// reportEOF calls Options.PausedEOF if the connection is paused.
-func (c *Conn) reportEOF() {
-	if f := c.loop.poll.opts.PausedEOF; f != nil && c.paused {
-		f(c)
-	}
-}
-
-// Paused reports whether PauseRead is in force.
-func (c *Conn) Paused() bool { return c.paused }
 
 // SupportsZeroCopy reports whether WritePinned and UseReceiveBuffer may be used.
 func (c *Conn) SupportsZeroCopy() bool { return c.link.netConn() == nil }

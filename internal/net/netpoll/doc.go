@@ -97,10 +97,10 @@
 //
 // # Closing
 //
-// [Conn.Close] immediately stops input and drops output. Handler.Closed is called, and the socket closed, only after
-// the current handler call returns, so the handler is never reentered. As in Redis, EOF closes a connection even while
-// it is paused; replies to earlier requests are written first. [Conn.DropAbandoned] also covers input that has
-// waited elsewhere (hangup.go).
+// [Conn.Close] immediately stops input, and drops the output that a socket's buffer would not have taken.
+// Handler.Closed is called, and the socket closed, only after the current handler call returns, so the handler is never
+// reentered. A [Pause] says whether EOF closes a paused connection; replies to earlier requests are written first.
+// [Conn.DropAbandoned] also covers input that has waited elsewhere (hangup.go).
 //
 // # Rejected alternatives
 //

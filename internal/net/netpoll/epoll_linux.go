@@ -215,9 +215,10 @@ func (f *fdConn) control(op int) error {
 	return nil
 }
 
-// updateReading schedules the handling of events that arrived while Conn.PauseRead was in force.
+// updateReading schedules the handling of events that arrived during a pause, or of a hangup that an earlier pause has
+// let pass.
 func (f *fdConn) updateReading() {
-	if !f.paused && f.unhandled != 0 {
+	if f.unhandled&unix.EPOLLRDHUP != 0 || (!f.paused && f.unhandled != 0) {
 		f.requeue()
 	}
 }
@@ -282,21 +283,21 @@ func (f *fdConn) handleEvents(ev uint32) {
 		if !f.hasEnough {
 			f.read()
 		}
-	case f.paused && f.ignoreHangup && f.client.state != clientGaveUp:
-		if f.buffering && !f.finishing {
+	case f.pause.Hangup != Drop && f.client.state != clientGaveUp:
+		if f.buffers() && !f.finishing {
 			f.readPaused()
 		}
 	case failed != 0:
 		f.Close(f.socketError())
 	case f.unhandled&unix.EPOLLRDHUP != 0 && !f.finishing:
 		f.hangUp()
-	case f.buffering && !f.finishing:
+	case f.buffers() && !f.finishing:
 		f.readPaused()
 	}
 }
 
-// readPaused reads from the socket once for Conn.PauseAndBuffer. It leaves EPOLLIN unhandled, so that read delivers the
-// input after the pause.
+// readPaused reads from the socket once for BufferInput. It leaves EPOLLIN unhandled, so that read delivers the input
+// after the pause.
 func (f *fdConn) readPaused() {
 	buf := f.loop.shared
 	n, _ := f.readSocket(buf) // epoll reports a hangup or an error too
@@ -541,7 +542,7 @@ func (f *fdConn) writeSocket(p []byte) (int, bool) {
 }
 
 // checkWrite counts a system call that was to write size bytes, and returns the number of bytes written. On an error
-// other than EAGAIN it closes the connection and returns false, except after OutlivePeer.
+// other than EAGAIN it closes the connection and returns false, unless Conn.outlivesPeer is set.
 func (f *fdConn) checkWrite(size, n int, errno syscall.Errno) (int, bool) {
 	f.loop.count.Writes++
 	switch errno {
@@ -550,7 +551,8 @@ func (f *fdConn) checkWrite(size, n int, errno syscall.Errno) (int, bool) {
 	case syscall.EAGAIN:
 		return 0, true
 	}
-	if f.outlivesPeer.Load() {
+	if f.outlivesPeer {
+		f.writeFailed.Store(true)
 		return size, true
 	}
 	f.Close(errno)

@@ -139,8 +139,8 @@ type Options struct {
 	// possibly more than once. Output that it writes is sent before the connection is closed.
 	PausedEOF func(c *Conn)
 
-	// PausedInput is called on the loop's goroutine when Conn.PauseAndBuffer has buffered more input. It closes the
-	// connection if that is too much. It must be set if PauseAndBuffer is used.
+	// PausedInput is called on the loop's goroutine when a pause with BufferInput has buffered more. It closes the
+	// connection if that is too much. It must be set if BufferInput is used.
 	PausedInput func(c *Conn)
 
 	// LeaveThread, if set, is called before a loop may switch to another OS thread, and when the loop ends. It releases

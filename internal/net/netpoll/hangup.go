@@ -82,7 +82,7 @@ type Relayed interface {
 	WhenCurrent(f func())
 }
 
-// clientState is what a connection with DropAbandoned knows of its client.
+// clientState is what a connection knows of its client.
 type clientState uint8
 
 const (
@@ -91,7 +91,8 @@ const (
 	clientGaveUp
 )
 
-// clientWatch is the state of a connection with DropAbandoned. Its times are uptimes of the Poll.
+// clientWatch is what a connection needs to judge a hangup. Its times are uptimes of the Poll, and are kept only with
+// DropAbandoned.
 type clientWatch struct {
 	state      clientState
 	seenAt     time.Duration // when the client was first attended to
@@ -134,7 +135,11 @@ func (c *Conn) updateWait() (now time.Duration) {
 // checkClient updates c.client.state. A hangup is judged only once, so the rest of a script runs however long it takes.
 func (c *Conn) checkClient() {
 	w := &c.client
-	if !c.DropAbandoned || w.state != clientConnected {
+	if w.state != clientConnected {
+		return
+	}
+	if !c.DropAbandoned {
+		c.checkPausedClient()
 		return
 	}
 	w.checkedAt = c.updateWait()
@@ -152,16 +157,42 @@ func (c *Conn) checkClient() {
 	}
 }
 
-// OnHangup arranges for f to be called once, on the loop's goroutine and outside any Handler method, when the peer has
-// hung up. It must be called while the connection is paused. Another call replaces f.
-func (c *Conn) OnHangup(f func(Hangup)) { c.onHangup = f }
+// watchPause begins a pause with RunUnlessAbandoned. A client that has hung up before has not waited for this pause.
+func (c *Conn) watchPause() {
+	if !c.DropAbandoned && c.client.state == clientConnected && c.HungUp() {
+		c.client.state = clientFinished
+	}
+}
+
+// checkPausedClient is checkClient without DropAbandoned. Only silence counts, so a client that was sending until it
+// closed loses nothing.
+func (c *Conn) checkPausedClient() {
+	if c.pause.Hangup != RunUnlessAbandoned {
+		return
+	}
+	switch h, ok := c.link.hangup(); {
+	case !ok:
+	case h.Idle >= ShortestTimeout:
+		c.client.state = clientGaveUp
+		c.CloseAfterReply()
+	default:
+		c.client.state = clientFinished
+	}
+}
+
+// OnHangup arranges for f to be called once, on the loop's goroutine, when the peer has hung up without giving up. If
+// it has hung up already, f is called at once. Another call replaces f.
+func (c *Conn) OnHangup(f func()) {
+	c.onHangup = f
+	c.reportHangup()
+}
 
 // reportHangup calls the function of OnHangup, if that is due.
 func (c *Conn) reportHangup() {
-	if f := c.onHangup; f != nil {
-		if h, ok := c.link.hangup(); ok {
+	if f := c.onHangup; f != nil && c.client.state != clientGaveUp {
+		if _, ok := c.link.hangup(); ok {
 			c.onHangup = nil
-			f(h)
+			f()
 		}
 	}
 }
@@ -236,8 +267,7 @@ func (s *stream) confirmClient(isCurrent bool) bool {
 		s.confirmed = false
 		return true
 	}
-	s.IgnoreHangup()
-	s.PauseRead()
+	s.Pause(Pause{Hangup: RunUnlessAbandoned})
 	s.relayed.WhenCurrent(func() {
 		s.loop.Post(func() {
 			s.confirmed = true

@@ -28,14 +28,13 @@ func TestGaveUp(t *testing.T) {
 }
 
 // Backpressure keeps the input of a client that has hung up, but not of one that has given up.
-func TestGivingUpOverridesIgnoreHangup(t *testing.T) {
+func TestGivingUpOverridesRun(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		paused, closed := make(chan bool, 1), make(chan bool, 1)
 		_, address := serve(t, 1, &funcs{
 			open: func(c *Conn) { c.DropAbandoned = true },
 			data: func(c *Conn, _ []byte) int {
-				c.IgnoreHangup()
-				c.PauseRead()
+				c.Pause(Pause{Hangup: Run})
 				c.Loop().Post(func() { paused <- true })
 				return 0
 			},
@@ -157,4 +156,46 @@ func TestHangupReportedDuringMayRun(t *testing.T) {
 	if receive(t, mayRun) {
 		t.Error("the input of a client that has given up may run")
 	}
+}
+
+// A handler pauses with one rule, and later with another. The second pause must notice the hangup of the first.
+func TestHangupOutlastsAPause(t *testing.T) {
+	eachTransport(t, func(t *testing.T, opts Options) {
+		hungUp, closed := make(chan *Conn, 1), make(chan bool, 1)
+		rules := []Pause{{EnoughInput, Run}, {LeaveInput, Drop}}
+		_, address := serve(t, 1, &funcs{
+			data: func(c *Conn, _ []byte) int {
+				c.Pause(rules[0])
+				if rules = rules[1:]; len(rules) != 0 {
+					c.OnHangup(func() { hungUp <- c })
+				}
+				return 0
+			},
+			closed: func(*Conn, error) { closed <- true },
+		}, opts)
+		client := dial(t, "tcp", address)
+		send(t, client, "x")
+		client.Close()
+		conn := receive(t, hungUp)
+		on(t, conn.Loop(), conn.ResumeRead)
+		receive(t, closed)
+	})
+}
+
+func TestPauseDropsAbandonedInput(t *testing.T) {
+	paused, closed := make(chan bool, 1), make(chan bool, 1)
+	_, address := serve(t, 1, &funcs{
+		data: func(c *Conn, _ []byte) int {
+			c.Pause(Pause{Hangup: RunUnlessAbandoned})
+			paused <- true
+			return 0
+		},
+		closed: func(*Conn, error) { closed <- true },
+	}, Options{})
+	client := dial(t, "tcp", address)
+	send(t, client, "x")
+	receive(t, paused)
+	time.Sleep(2 * ShortestTimeout)
+	client.Close()
+	receive(t, closed)
 }

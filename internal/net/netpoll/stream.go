@@ -1,6 +1,7 @@
 package netpoll
 
 import (
+	"context"
 	"io"
 	"net"
 	"sync"
@@ -20,8 +21,8 @@ const (
 	// this limit makes it decrease steadily as the peer reads.
 	streamWriteMax = 64 << 10
 
-	// The kernel goes on sending the buffer of a closed socket. To the same effect, a closed Relayed connection goes on
-	// writing for up to lingerTimeout, if it has at most lingerMax bytes left.
+	// The kernel goes on sending the buffer of a closed socket. To the same effect, a closed stream goes on writing
+	// for up to lingerTimeout, if it has at most lingerMax bytes left.
 	lingerMax     = 4 << 20
 	lingerTimeout = 5 * time.Second
 )
@@ -118,7 +119,8 @@ func (s *stream) setNoDelay(on bool) {
 
 // release closes the net.Conn in the background, because a TLS connection may block while it sends close_notify.
 func (s *stream) release() {
-	lingers := s.relayed != nil && s.unsent.Load() <= lingerMax
+	unsent := s.unsent.Load()
+	lingers := unsent != 0 && unsent <= lingerMax
 	s.released.Store(!lingers)
 	close(s.grant)
 	if s.wake != nil {
@@ -127,12 +129,19 @@ func (s *stream) release() {
 	s.loop.poll.done.Go(func() {
 		defer crash.Guard()
 		if lingers {
-			s.nc.SetWriteDeadline(time.Now().Add(lingerTimeout))
-			s.writer.Wait()
+			s.linger()
 		}
 		s.nc.Close()
 		s.writer.Wait()
 	})
+}
+
+// linger waits until the writer has finished, or its time is up. Poll.Stop shortens that time.
+func (s *stream) linger() {
+	s.nc.SetWriteDeadline(time.Now().Add(lingerTimeout))
+	hurry := func() { s.nc.SetWriteDeadline(time.Now().Add(stopGrace)) }
+	defer context.AfterFunc(s.loop.poll.ctx, crash.Guarded(hurry))()
+	s.writer.Wait()
 }
 
 // readAll is the reader goroutine.
@@ -196,7 +205,7 @@ func (s *stream) handleHangup() {
 	s.reportHangup()
 	s.reportEOF()
 	switch {
-	case s.client.state == clientGaveUp, s.paused && !s.ignoreHangup:
+	case s.client.state == clientGaveUp, s.paused && s.pause.Hangup == Drop:
 		s.sawEOF = true
 		s.CloseAfterReply()
 	case s.paused, !s.sawEOF:
@@ -234,12 +243,12 @@ func (s *stream) take(p []byte) {
 }
 
 // updateReading lets the reader continue if the handler accepts input. The reader also continues on a paused
-// connection, so that it can detect EOF, but only until pausedMax bytes are unconsumed (see Conn.PauseAndBuffer).
+// connection, so that it can detect EOF, but only until pausedMax bytes are unconsumed (see BufferInput).
 func (s *stream) updateReading() {
-	if s.sawEOF || (s.paused && s.hungUp()) {
+	if s.sawEOF || (s.paused && (s.hungUp() || s.DropsOutput())) {
 		s.loop.Post(s.handleHangup)
 	}
-	isFull := s.hasEnough || (s.paused && !s.buffering && s.InputLen() >= pausedMax)
+	isFull := (s.hasEnough || (s.paused && !s.buffers())) && s.InputLen() >= pausedMax
 	if s.granted || !s.started || s.Closing() || isFull {
 		return
 	}
@@ -278,17 +287,16 @@ func (s *stream) wakeWriter() {
 func (s *stream) writeAll() {
 	finishIfDone := s.finishIfDone
 	for range s.wake {
-		if err := s.writeQueue(); err != nil {
-			s.loop.Post(func() { s.Close(err) })
-			return // nothing may be written after the lost bytes
-		}
+		s.writeQueue()
 		if s.awaited.Swap(false) {
 			s.loop.Post(finishIfDone)
 		}
 	}
 }
 
-func (s *stream) writeQueue() error {
+// writeQueue writes the queued output, or drops it once a write has failed. The connection stays open after a failure,
+// because the reader may not have got to the end of what the peer has sent.
+func (s *stream) writeQueue() {
 	s.mu.Lock()
 	q := s.queue
 	s.queue = chunks{}
@@ -296,17 +304,16 @@ func (s *stream) writeQueue() error {
 	defer q.drop()
 	for q.size > 0 && !s.released.Load() {
 		b := q.front()
-		n, err := s.nc.Write(b[:min(len(b), streamWriteMax)])
-		if err != nil && s.outlivesPeer.Load() {
-			n, err = len(b), nil
+		b = b[:min(len(b), streamWriteMax)]
+		if !s.DropsOutput() {
+			if _, err := s.nc.Write(b); err != nil {
+				s.writeFailed.Store(true)
+				s.loop.Post(s.handleHangup)
+			}
 		}
-		s.unsent.Add(-int64(n))
-		if err != nil {
-			return err
-		}
-		q.advance(n)
+		s.unsent.Add(-int64(len(b)))
+		q.advance(len(b))
 	}
-	return nil
 }
 
 // awaitWriter makes the writer report its progress if something waits for it. Otherwise that would wake the loop in

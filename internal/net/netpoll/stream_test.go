@@ -175,3 +175,62 @@ func TestAcceptErrorsDoNotSpin(t *testing.T) {
 		}
 	})
 }
+
+// adoptPipe serves one end of a pipe, which has no buffer, and returns the other end.
+func adoptPipe(t *testing.T, h Handler, wrap func(net.Conn) net.Conn) net.Conn {
+	client, served := net.Pipe()
+	t.Cleanup(func() { client.Close() })
+	client.SetDeadline(time.Now().Add(patience))
+	if err := start(t, 1, h, Options{}).Adopt(wrap(served), nil); err != nil {
+		t.Fatal(err)
+	}
+	return client
+}
+
+// With epoll, the output of earlier turns would be in the socket's buffer, which a close does not discard.
+func TestCloseDeliversQueuedOutput(t *testing.T) {
+	closed := make(chan bool, 1)
+	client := adoptPipe(t, &funcs{
+		data: func(c *Conn, in []byte) int {
+			if string(in) == "close" {
+				c.Close(nil)
+			} else {
+				c.Write(in)
+				c.SendNow()
+			}
+			return len(in)
+		},
+		closed: func(*Conn, error) { closed <- true },
+	}, func(nc net.Conn) net.Conn { return nc })
+	for _, request := range []string{"a", "b", "close"} {
+		send(t, client, request)
+	}
+	receive(t, closed)
+	expect(t, client, "ab")
+	expectEOF(t, client)
+}
+
+// unwritable is a connection whose peer has closed with input on its way.
+type unwritable struct{ net.Conn }
+
+func (unwritable) Write([]byte) (int, error) { return 0, syscall.EPIPE }
+
+func TestInputOutlastsAWriteError(t *testing.T) {
+	const requests = 1000
+	received, closed := 0, make(chan int, 1)
+	client := adoptPipe(t, &funcs{
+		data: func(c *Conn, in []byte) int {
+			received += len(in)
+			c.Write(in)
+			return len(in)
+		},
+		closed: func(*Conn, error) { closed <- received },
+	}, func(nc net.Conn) net.Conn { return unwritable{nc} })
+	for range requests {
+		send(t, client, "x")
+	}
+	client.Close()
+	if n := receive(t, closed); n != requests {
+		t.Errorf("%d of %d requests have arrived", n, requests)
+	}
+}

@@ -276,16 +276,15 @@ func TestPauseAndResume(t *testing.T) {
 	})
 }
 
-// TestIgnoreHangup checks that input from a peer that has hung up is delivered after the pause, before the connection
+// TestRunAfterHangup checks that input from a peer that has hung up is delivered after the pause, before the connection
 // closes.
-func TestIgnoreHangup(t *testing.T) {
+func TestRunAfterHangup(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		paused, delivered, closed := make(chan *Conn, 1), make(chan string, 10), make(chan error, 1)
 		h := &funcs{
 			data: func(c *Conn, in []byte) int {
 				if string(in) == "abc" {
-					c.IgnoreHangup()
-					c.PauseRead()
+					c.Pause(Pause{Hangup: Run})
 					paused <- c
 					return 1
 				}
@@ -320,9 +319,8 @@ func TestOnHangup(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {
 		paused, isOpen := make(chan bool, 1), make(chan bool, 1)
 		_, addr := serve(t, 1, &funcs{data: func(c *Conn, _ []byte) int {
-			c.IgnoreHangup()
-			c.PauseRead()
-			c.OnHangup(func(Hangup) { isOpen <- !c.Closing() })
+			c.Pause(Pause{Hangup: Run})
+			c.OnHangup(func() { isOpen <- !c.Closing() })
 			paused <- true
 			return 0
 		}}, opts)

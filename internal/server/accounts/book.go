@@ -5,6 +5,7 @@ import (
 	"sync/atomic"
 
 	"vermilion/internal/acl"
+	"vermilion/internal/server/writeorder"
 )
 
 // Usage holds the counters of an account. It fills one cache line, which the event loops therefore do not share.
@@ -33,6 +34,7 @@ func (u *Usage) add(other *Usage) {
 type Account struct {
 	limits acl.Limits // written with the gate held exclusively
 	loops  []Usage
+	Order  writeorder.Queue
 
 	_      [64]byte // every command reads the fields above, and any loop writes those below
 	places atomic.Int64

@@ -25,11 +25,11 @@ func (s *Session) recheckClient() bool {
 	w.Waited = 0
 	switch {
 	case !s.Conn.MayContinue(waited):
-		s.postpone() // for good, because the connection is closing
+		s.Wait(forState) // for good, because the connection is closing
 	case !isCurrent:
-		s.Conn.WhenCurrent(s.awaitWork())
+		s.Conn.WhenCurrent(s.await(forWork))
 	}
-	return !s.postponed
+	return !s.IsPostponed()
 }
 
 // confirmation is the progress in finding out whether the relayed client of a blocked command is still connected.

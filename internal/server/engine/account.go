@@ -63,8 +63,7 @@ func (s *Session) awaitsShare(p *ParsedCommand) bool {
 	if exempt || s.account.MayRun(l.Clock.Now()-l.Clock.Began) {
 		return false
 	}
-	s.Conn.KeepInput()
-	s.postpone()
+	s.Wait(forShare)
 	return true
 }
 
@@ -79,15 +78,14 @@ func (s *Session) payShare(bytes int64) {
 	receives := s.Parser.Want() > largeRequestBytes && !s.halted()
 	if receives && !s.account.MayReceive() {
 		s.Conn.Want(0)
-		s.Conn.KeepInput()
-		s.postpone()
+		s.Wait(forShare)
 	}
-	s.account.EndTurn(bytes, s.postponed || receives, func() {
+	s.account.EndTurn(bytes, s.IsPostponed() || receives, func() {
 		l.Post(func() {
 			l.runInGate(func() {
 				s.account.Woken()
-				if s.postponed {
-					s.resumeOnLoop()
+				if s.waiting == forShare {
+					s.Resume()
 				}
 			})
 		})

@@ -36,7 +36,7 @@ func (l *Loop) startBackgroundCopy(s *Session, c *command.Ctx) {
 	if s.IsClosed() {
 		return
 	}
-	s.postponeAndKeepAlive()
+	s.Wait(forCopy)
 	if e.activeCopy == nil {
 		from, to := c.Keys[0], c.Keys[1]
 		k := &backgroundCopy{Copier: c.DB.BeginCopier(from, to), srcName: string(from.Name),
@@ -57,9 +57,7 @@ func (k *backgroundCopy) run(e *Engine) {
 	})
 	w.Exclusively(func() {
 		k.ready = true
-		if s := k.owner.Load(); s != nil {
-			s.resume()
-		}
+		e.ResumePostponed()
 	})
 	<-k.finished
 	w.Exclusively(func() {
@@ -95,7 +93,7 @@ func (s *Session) postponeForCopy(c *command.Ctx, row *cmdtable.Row) (waits bool
 		waits = slices.ContainsFunc(c.Keys, func(key keyspace.Key) bool { return string(key.Name) == k.srcName })
 	}
 	if waits {
-		s.postponeAndKeepAlive()
+		s.Wait(forCopy)
 	}
 	return waits
 }

@@ -116,11 +116,10 @@ func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 	s.Blocked = b
 	s.Loop.addTimeout(b)
 	if n == 0 {
-		s.Conn.PauseRead()
-	} else { // keep reading, or the command could pop an element for a client whose hangup is still queued
-		s.Conn.PauseAndBuffer()
+		s.Wait(forOthers)
+	} else {
+		s.Wait(forKeys)
 	}
-	s.Parser.Reset() // any partly parsed later command will be parsed again
 }
 
 // reserve prepares b.text and b.args for a copy of the command, and sets b.bytes. b.text must not grow afterwards,
@@ -329,7 +328,7 @@ func (s *Session) Unblock(b *Blocked, reply []byte) {
 		s.Push(b.pushes)
 	}
 	s.CountMemory()
-	s.Conn.ResumeRead()
+	s.Resume()
 }
 
 // stopWaiting cancels the blocked command of a closing session. It must be called on the session's loop, inside the
@@ -482,8 +481,8 @@ func (s *Session) AwaitReply(c *command.Ctx) (sendReply func(reply []byte)) {
 // AwaitReplyFunc is like AwaitReply, but the returned function takes a callback that builds the reply. The callback
 // runs on the session's loop, inside the gate, and only if the session is still blocked.
 func (s *Session) AwaitReplyFunc(c *command.Ctx) (sendReply func(reply func() []byte)) {
-	s.AllowHalfClose()
 	s.Block(c, 0)
+	s.Wait(ForResult)
 	l, b := s.Loop, s.Blocked
 	// sendReply may use b after the wait was canceled, so FinishBlocked must not recycle b. Setting text to nil
 	// prevents that.

@@ -24,17 +24,8 @@ func (s *Session) pauseForOutput() {
 	if !e.Memory().PausesOutput() {
 		return
 	}
-	s.awaitMemory()
-	s.Conn.PauseAndBuffer()
-	s.Conn.OutlivePeer() // the commands must run even if the client closes without reading
+	s.Wait(forReader)
 	s.Conn.WhenSent(func() { s.Loop.runInGate(s.endMemoryWait) })
-}
-
-// awaitMemory halts the session. The caller must pause the connection.
-func (s *Session) awaitMemory() {
-	s.awaitsMemory = true
-	s.Parser.Reset() // any partly parsed later command will be parsed again
-	s.Conn.IgnoreHangup()
 }
 
 func (s *Session) inputExceedsOutput() bool {
@@ -42,10 +33,9 @@ func (s *Session) inputExceedsOutput() bool {
 }
 
 func (s *Session) endMemoryWait() {
-	if s.awaitsMemory {
-		s.awaitsMemory = false
+	if waits[s.waiting].end == byMemory {
 		s.Conn.WhenSent(nil)
-		s.Conn.ResumeRead()
+		s.Resume()
 	}
 }
 
@@ -75,8 +65,7 @@ func (l *Loop) admitInput(s *Session, unparsed []byte, ranCommands bool) {
 		s.inputWanted = want
 		if len(r.waiting) != 0 || !l.mayReceive(s) {
 			s.Conn.Want(0)
-			s.awaitMemory()
-			s.Conn.PauseRead()
+			s.Wait(forRoom)
 			r.waiting = append(r.waiting, s)
 			return
 		}

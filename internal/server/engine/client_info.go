@@ -225,7 +225,7 @@ func (s *Session) Flags() string {
 	if s.multi != nil {
 		f = append(f, 'x')
 	}
-	if (s.postponed && !s.AwaitsValues()) || s.Blocked != nil {
+	if (s.IsPostponed() && !s.AwaitsValues()) || s.Blocked != nil {
 		f = append(f, 'b')
 	}
 	if s.Roles.Tracking != nil {

@@ -41,10 +41,10 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 		}
 		if l.Engine.Conditions.Any(IsLoading|NotLeader|LogFull|leaseLapsed|AwaitsReplicas) &&
 			(s.awaitsLoading(effective) || s.awaitsGroup(effective) || s.awaitsReplicas(effective)) {
-			s.postponeForState()
+			s.waitForState()
 			return
 		} else if text := s.refuse(c, effective, p); s.awaitsDecision(text) {
-			s.postponeForState()
+			s.waitForState()
 			return
 		} else if text != "" {
 			l.Stats[row.ID].Rejected++
@@ -52,12 +52,12 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 		} else if s.IsClosed() { // the client was evicted to free memory
 			return
 		} else if l.Engine.Conditions.Any(IsPaused|pausesSlots|ScriptBusy) && s.mustWait(effective) {
-			s.postpone()
+			s.Wait(forState)
 			return
 		} else if row.Flags&cmdtable.MayPostpone != 0 && l.Engine.Hooks.MustPostpone(row, c.Args) {
-			s.postponeForState()
+			s.waitForState()
 			return
-		} else if l.Engine.Hooks.Tier != nil && s.awaitsTier(c, effective, p) {
+		} else if s.awaitsOrder(effective, p) || (l.Engine.Hooks.Tier != nil && s.awaitsTier(c, effective, p)) {
 			return
 		} else if s.multi != nil && isQueuedInMulti(row) {
 			if l.slots != nil {
@@ -75,7 +75,7 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 		} else {
 			l.Call(s, c, row, p)
 		}
-		if s.postponed { // the command has to wait, for example because a pause began in closeGate; it will run again
+		if s.IsPostponed() { // for example, a pause has begun in closeGate; the command will run again
 			return
 		}
 	}
@@ -312,7 +312,7 @@ func (l *Loop) callExclusive(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	case s.IsClosed():
 		// The client was killed while it waited for the gate, so the command must not run. That matters most if the
 		// client was this server's master.
-	case s.postponed:
+	case s.IsPostponed():
 	case text != "":
 		s.reject(c, row, text)
 	default:
@@ -405,11 +405,11 @@ func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 		return ""
 	}
 	if s.awaitsGroup(row) {
-		s.postponeForState()
+		s.waitForState()
 		return ""
 	}
 	if text := s.recheck(c, row); s.awaitsDecision(text) {
-		s.postponeForState()
+		s.waitForState()
 		return ""
 	} else if text != "" {
 		return text
@@ -420,7 +420,7 @@ func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 			effective = e.Hooks.Scripts.EffectiveRow(s.Loop, row, c.Args)
 		}
 		if s.mustWait(effective) {
-			s.postpone()
+			s.Wait(forState)
 		}
 	}
 	return ""

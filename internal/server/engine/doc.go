@@ -35,8 +35,8 @@
 //
 // # Commands that wait
 //
-// A session runs its commands in order, so a command that waits holds up the rest of its pipeline. It is in one of two
-// states:
+// A session runs its commands in order, so a command that waits holds up the rest of its pipeline. The table in wait.go
+// has every reason to wait, and says what a hangup does meanwhile. The command is in one of two states:
 //
 //   - A postponed command stays unexecuted in the input buffer and is parsed again later. Causes are CLIENT PAUSE,
 //     loading, and a command that suspends itself in order to run again (suspend.go).

@@ -27,7 +27,6 @@ import (
 	"vermilion/internal/server/departures"
 	"vermilion/internal/server/engine/changelog"
 	"vermilion/internal/server/listen"
-	"vermilion/internal/server/writeorder"
 )
 
 // Engine runs the commands of clients on event loops. The subsystems of the server are built on it and register their
@@ -82,7 +81,6 @@ type Engine struct {
 	copyWorker *keyspace.Worker // the worker of activeCopy's goroutine
 	shared     sharedWorker
 	monitors   monitors
-	writeOrder writeorder.Queue
 
 	lastClientID atomic.Int64
 	moveClosures atomic.Int64 // how often Move has closed the gate

@@ -22,12 +22,12 @@ func (e *Engine) fastPathCommands() []bool {
 
 // mayUseFastPath reports whether the session's state allows the fast path. That state can be changed only by a command
 // on the slow path, or by a goroutine that holds the gate exclusively. The caller can therefore reuse the result for
-// consecutive fast-path commands.
+// consecutive fast-path commands. A hangup on another loop matters only if it precedes the input.
 func (s *Session) mayUseFastPath() bool {
 	return s.Class == config.ClientNormal && !s.isReplicationSource() && s.Auth.Authenticated &&
 		s.User.Unrestricted() && s.via != SentinelPort && s.account.HasPlace() && !s.account.HasShare() &&
 		s.multi == nil && s.Settings.Replies == ReplyOn && s.Roles.Tracking == nil && !s.Settings.Asking &&
-		!s.monitoring && s.Loop.slots == nil && s.Loop.Engine.monitors.total.Load() == 0
+		!s.monitoring && s.Loop.slots == nil && s.Loop.Engine.monitors.total.Load() == 0 && s.account.Order.IsEmpty()
 }
 
 // runFastPath runs a command on the fast path if it qualifies, and reports whether it did. mayUseFastPath must be true.

@@ -128,21 +128,6 @@ func (s *Session) awaitsGroup(row *cmdtable.Row) bool {
 	return e.Conditions.Any(LogFull) && (s.hasFlag(row, cmdtable.Write|cmdtable.MayReplicate) || s.mayRunScript(row))
 }
 
-// RetryPostponed makes the postponed sessions retry their commands soon. Any goroutine may call it.
-func (e *Engine) RetryPostponed() {
-	for _, l := range e.Loops {
-		l.Post(func() {
-			l.runInGate(func() {
-				for _, s := range l.Sessions {
-					if s.postponed { // even during a pause, which may not apply to its command
-						s.resumeOnLoop()
-					}
-				}
-			})
-		})
-	}
-}
-
 // HoldEveryReply makes all replies to commands on data wait for the end of the log, whichever keys they use. It must be
 // called after HoldReplies, with the gate held exclusively.
 func (e *Engine) HoldEveryReply() { e.Space.TrackDependencies(keyspace.EndOfLog) }

@@ -41,7 +41,7 @@ type Loop struct {
 	peakArgs     int               // the largest len(Argv) since the last tick
 	BatchOffsets changelog.Offsets // the AOF and replication offsets before the batch
 	badInput     error
-	waited       tierWaits // of the first command of the batch
+	waited       pastWaits // of the first command of the batch
 	// Slot is the hash slot of the current command. It is -1 if the command has no keys; see also SlotUnchecked.
 	Slot   int
 	queued []keyspace.Key // scratch for the keys of a transaction
@@ -234,7 +234,7 @@ func (e *Engine) Open(c *netpoll.Conn) {
 	userData := c.UserData // set for an outgoing connection, or by the TLS handshake
 	sess := newSession(l, c)
 	c.UserData = sess
-	c.DropAbandoned = e.InGroup()
+	sess.watchHangups()
 	l.add(sess)
 	switch userData := userData.(type) {
 	case SessionInitializer:
@@ -302,7 +302,7 @@ func (l *Loop) detach(s *Session) {
 	}
 	s.endCopy()
 	s.releaseValues()
-	s.tierWait.End()
+	s.order.End()
 	s.account.Attach(s.account.Account)
 	s.setMemory(0, extraMemory{})
 	l.remove(s)
@@ -329,12 +329,12 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 	case s.IsClosed() || e.Lifecycle.Exiting.Load():
 		// discard the input; during shutdown, writes after the final save would be lost
 		consumed = len(in)
+	case s.waiting != notWaiting: // the connection was resumed for an earlier wait
+		s.Wait(s.waiting)
 	case s.isReplicationSource() && e.Conditions.Any(ScriptBusy):
 		// A suspended script must finish before replicated commands are applied. Session.tick resumes this session
 		// later.
-		s.postpone()
-	case s.awaitsWork: // ResumePostponed has resumed the session, but its background work is not done yet
-		s.postponeAndKeepAlive()
+		s.Wait(forState)
 	default:
 		if e.Cron.idle.Load() && s.Roles.Master == nil && !s.IsReplica() {
 			l.wakeCron = true
@@ -355,6 +355,8 @@ func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 			s.payShare(s.traffic.input + s.traffic.output - traffic)
 		}
 		l.admitInput(s, in[consumed:], consumed != 0)
+		s.keepOrder(len(in) - consumed)
+		l.input = nil
 		s.updateBufferStats(c, len(in)-consumed)
 		l.admitWaiting()
 		// after a slow read, the client's next command is probably slow too, so serve it last
@@ -437,7 +439,7 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 		l.prefetch()
 		l.BatchOffsets = l.Engine.Changes.Offsets()
 		dirty := l.Worker.Dirty
-		l.waited, s.waited = s.waited, tierWaits{}
+		l.waited, s.waited = s.waited, pastWaits{}
 		end, loggedOut := l.runBatch(s, in, consumed)
 		if s.preauth != nil || !s.account.HasPlace() {
 			s.trackAuth()
@@ -480,14 +482,14 @@ func (l *Loop) runAll(s *Session, in []byte) (consumed int) {
 func (l *Loop) applyBackpressure(s *Session, wrote bool) {
 	switch w := l.Worker; {
 	case w.Debt.Owed():
-		w.Debt.Await(s.awaitWork())
+		w.Debt.Await(s.await(forWork))
 	case w.Backpressure != nil:
-		w.Backpressure(s.awaitWork())
+		w.Backpressure(s.await(forWork))
 		w.Backpressure = nil
 	case wrote && w.Space().SnapshotOverloaded(l.Engine.snapshotBudget):
-		w.Space().AwaitSnapshot(l.Engine.snapshotBudget(), s.awaitWork())
+		w.Space().AwaitSnapshot(l.Engine.snapshotBudget(), s.await(forWork))
 	case wrote && l.Engine.journalIsBehind():
-		l.Engine.Changes.JournalWriter().AwaitRoom(s.awaitWork())
+		l.Engine.Changes.JournalWriter().AwaitRoom(s.await(forWork))
 	default:
 		s.pauseForOutput()
 	}
@@ -506,7 +508,7 @@ func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOu
 			if !l.shouldFlush() {
 				continue
 			}
-		} else if s.postponed {
+		} else if s.IsPostponed() {
 			return consumed, false
 		} else {
 			l.KeepGate = i+1 < len(l.batch) && l.batch[i+1].row != nil && runsScript(l.batch[i+1].row)
@@ -516,7 +518,7 @@ func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOu
 			if l.Worker.GateClosed() && (!l.KeepGate || halted) {
 				l.Worker.OpenGate()
 			}
-			if s.postponed {
+			if s.IsPostponed() {
 				return consumed, false
 			}
 			consumed = base + p.end
@@ -559,11 +561,7 @@ func (l *Loop) finish(s *Session, in []byte, consumed int) int {
 		consumed = len(in)
 	}
 	s.releaseValues()
-	if s.tierWait != nil && s.waited == (tierWaits{}) {
-		s.tierWait.End()
-		s.tierWait = nil
-	}
-	l.Running, l.input = nil, nil
+	l.Running = nil
 	l.Worker.TimesWaits, l.Worker.Waited = false, 0
 	l.endReplies(s)
 	l.EnforceClientLimits()
@@ -576,12 +574,6 @@ func (l *Loop) setFromMaster(on bool) {
 	l.Ctx.FromRaftLog = false
 	l.Ctx.FromRedis812 = false
 	l.Ctx.SetMayBlock(!on)
-}
-
-// halted reports whether the session is closing or waiting, and so cannot run its next command.
-func (s *Session) halted() bool {
-	return s.Closing || s.postponed || s.awaitsWork || s.awaitsMemory || s.ScriptSuspended || s.Blocked != nil ||
-		s.Roles.Tunnel != nil
 }
 
 // mustYield reports whether the session must leave its remaining commands for the next turn. That happens when its

@@ -18,7 +18,7 @@ const migrateTurnTimeout = time.Second
 func (l *Loop) callMigrate(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) {
 	d := &l.Engine.Departures
 	suspend := func() func() {
-		done, end := s.awaitWork(), sync.OnceFunc(d.EndMigration)
+		done, end := s.await(forWork), sync.OnceFunc(d.EndMigration)
 		s.endMigrateTurn = end
 		return func() {
 			time.AfterFunc(migrateTurnTimeout, crash.Guarded(end))

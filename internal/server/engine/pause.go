@@ -152,20 +152,6 @@ func (e *Engine) updatePause(now int64) {
 	e.ResumePostponed()
 }
 
-// ResumePostponed makes all postponed sessions retry their commands. The gate must be held exclusively.
-func (e *Engine) ResumePostponed() {
-	for _, s := range e.ClientsWhere((*Session).IsPostponed) {
-		s.resume()
-	}
-}
-
-// resume makes the session retry its postponed command. The gate must be held exclusively.
-func (s *Session) resume() {
-	s.postponed = false
-	conn := s.Conn
-	conn.Loop().Post(conn.ResumeRead) // Post fails only if the loop has stopped, and then the connection is closed
-}
-
 // expirePause ends a pause that has timed out. The loop must be inside the gate.
 func (l *Loop) expirePause() {
 	if l.Engine.Pause.Kind == NotPaused || l.Worker.Now <= l.Engine.Pause.end {
@@ -199,73 +185,4 @@ func (s *Session) mustWait(row *cmdtable.Row) bool {
 		flags |= s.multi.flags
 	}
 	return flags&(cmdtable.Write|cmdtable.MayReplicate) != 0
-}
-
-// postpone leaves the current command and all later input unexecuted until the session is resumed.
-func (s *Session) postpone() {
-	s.postponed = true
-	s.restFrom(0)
-	s.Conn.PauseRead()
-	s.Parser.Reset() // any partly parsed later command will be parsed again
-}
-
-// resumeOnLoop is like resume, for a caller that runs on the session's loop, inside the gate.
-func (s *Session) resumeOnLoop() {
-	s.postponed = false
-	s.Conn.ResumeRead()
-}
-
-// retryPostponed makes the session retry a postponed command, unless that still has to wait for a pause, a script or
-// the session's own background COPY. It is called on the session's loop, inside the gate.
-func (s *Session) retryPostponed() {
-	e := s.Loop.Engine
-	mustWait := e.Pause.Kind != NotPaused || (e.Conditions.Any(ScriptBusy) && !e.Loading())
-	if s.postponed && !mustWait && s.ownCopy() == nil && !s.account.IsQueued() {
-		s.resumeOnLoop()
-	}
-}
-
-// awaitWork postpones the session until the returned function is called. Any goroutine may call that function.
-func (s *Session) awaitWork() (done func()) {
-	l := s.Loop
-	s.awaitsWork = true
-	s.postponeAndKeepAlive()
-	return func() {
-		l.Post(func() {
-			l.runInGate(func() {
-				s.awaitsWork = false
-				if s.IsClosed() {
-					s.releaseValues()
-				}
-				if s.postponed {
-					s.resumeOnLoop()
-				}
-			})
-		})
-	}
-}
-
-// postponeAndKeepAlive is like postpone, but the command still runs if the client disconnects meanwhile, unless
-// netpoll.Conn.DropAbandoned applies.
-func (s *Session) postponeAndKeepAlive() {
-	s.Conn.IgnoreHangup()
-	s.postpone()
-}
-
-// AllowHalfClose must precede a pause in which the server works on the session's own command. In a Raft group, a client
-// that has only finished sending then gets its replies, and one that has given up is still dropped. Other servers do
-// not tell the two apart, and drop both like any blocked client.
-func (s *Session) AllowHalfClose() {
-	if s.Conn.DropAbandoned {
-		s.Conn.IgnoreHangup()
-	}
-}
-
-// postponeForState postpones a command that waits for the state of the server or its Raft group. A healthy leader's
-// backpressure must not cut short a script that has closed its side of the connection.
-func (s *Session) postponeForState() {
-	if e := s.Loop.Engine; e.InGroup() && !e.Conditions.Any(NotLeader) {
-		s.Conn.IgnoreHangup()
-	}
-	s.postpone()
 }

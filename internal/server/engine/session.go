@@ -55,14 +55,12 @@ type Session struct {
 	lastActive int64 // see LastActive
 	lastRow    *cmdtable.Row
 
-	values   *readahead.Window // the cold values of its next commands, or nil; see tier.go
-	waited   tierWaits         // of its next command
-	tierWait *writeorder.Wait  // nil unless its input has had to wait for the tier
+	values *readahead.Window // the cold values of its next commands, or nil; see tier.go
+	waited pastWaits         // of its next command
+	order  *writeorder.Wait  // see keepOrder
 
 	closed       atomic.Bool // see IsClosed
-	postponed    bool        // see postpone
-	awaitsWork   bool        // see awaitWork
-	awaitsMemory bool        // see client_buffers.go
+	waiting      waitReason  // see Wait
 	monitoring   bool        // MONITOR
 	noEvict      bool        // CLIENT NO-EVICT
 	noTouch      bool        // CLIENT NO-TOUCH
@@ -134,9 +132,6 @@ type bufferSizes struct {
 
 // IsClosed reports whether the session has been removed from the list of clients. Any goroutine may call it.
 func (s *Session) IsClosed() bool { return s.closed.Load() }
-
-// IsPostponed reports whether the session's next command waits, unexecuted, in its input buffer.
-func (s *Session) IsPostponed() bool { return s.postponed }
 
 // IsMonitor reports whether the client has sent MONITOR.
 func (s *Session) IsMonitor() bool { return s.monitoring }
@@ -385,12 +380,12 @@ func (s *Session) tick() {
 		s.Conn.DetachReceiveBuffer()
 	}
 	s.releaseValues() // a client that cannot go on must not keep others from reading
-	s.retryPostponed()
+	s.tickWait()
 	if s.Roles.Master != nil {
 		s.Roles.Master.link.Tick(now)
 		return
 	}
-	if s.Buffers.Unsent == 0 && !s.postponed && s.preauth == nil && !s.IsReplica() && !s.Conn.HasReceiveBuffer() {
+	if s.Buffers.Unsent == 0 && !s.IsPostponed() && s.preauth == nil && !s.IsReplica() && !s.Conn.HasReceiveBuffer() {
 		s.restFrom(now)
 	}
 	s.replyBuffer.resize(s.Loop, now, s.Buffers.Backlog)

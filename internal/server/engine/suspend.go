@@ -119,7 +119,7 @@ type offloadedTask struct {
 func (l *Loop) offloadTask(s *Session, c *command.Ctx, task command.Task) {
 	t := &offloadedTask{task: task}
 	s.offloaded = t
-	done := s.awaitWork()
+	done := s.await(forWork)
 	key := slices.Clone(c.Keys[0].Name) // copied, because the loop reuses the buffer of the arguments
 	l.Engine.taskPool.Go(func() {
 		defer crash.GuardKey(key)

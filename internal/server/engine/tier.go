@@ -1,8 +1,6 @@
 package engine
 
 import (
-	"slices"
-
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/command"
 	"vermilion/internal/keyspace"
@@ -12,10 +10,8 @@ import (
 
 // With a tier, a command may have to wait for the disk before it runs. Its session is postponed meanwhile, so the loop
 // serves other clients. Any command waits until its cold values have been read, together with those of the input behind
-// it. A write then waits while memory is over maxmemory and values are being spilled.
-//
-// A write also waits for those of clients that have hung up; see package writeorder. A command waits only once for them
-// and for memory, and never twice in a row for values. If a value has become cold again, the handler reads it itself.
+// it. A write then waits while memory is over maxmemory and values are being spilled. If a value has become cold again
+// after the wait, the handler reads it itself.
 
 // Tier is the engine's view of the subsystem that keeps values on disk. Any goroutine may call its methods.
 type Tier interface {
@@ -39,13 +35,6 @@ type Tier interface {
 // CanSpill reports whether there is a tier, and its CanSpill is true.
 func (e *Engine) CanSpill() bool { return e.Hooks.Tier != nil && e.Hooks.Tier.CanSpill() }
 
-// tierWaits is what a command has waited for.
-type tierWaits struct {
-	order  bool
-	memory bool
-	values bool // that was its last wait
-}
-
 // AwaitsValues reports whether the session is postponed until its cold values have been read. It is not shown as
 // blocked meanwhile, because other clients would take that to mean that its blocking command already waits for a key.
 func (s *Session) AwaitsValues() bool { return s.waited.values }
@@ -53,35 +42,16 @@ func (s *Session) AwaitsValues() bool { return s.waited.values }
 // awaitsTier postpones the session if its command p has to wait for the tier, and reports whether it has. For a script,
 // row has the flags that the script declares.
 func (s *Session) awaitsTier(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) bool {
-	l, waited := s.Loop, tierWaits{}
-	if p == &l.batch[0] {
-		waited = l.waited
-	}
+	l, waited := s.Loop, s.Loop.waitsOf(p)
 	isQueued := s.multi != nil && isQueuedInMulti(row) // EXEC will read its values
-	switch order := &l.Engine.writeOrder; {
-	case !waited.order && !order.IsNext(s.tierWait) && s.mayAddData(row):
-		s.releaseValues() // the earlier writes may need that memory
-		s.waited = tierWaits{order: true, memory: waited.memory}
-		order.Await(s.tierWait, s.awaitWork())
+	switch {
 	case !waited.values && !isQueued && l.Engine.Space.ColdValues() != 0 && s.readAhead(c, p):
-		s.waited = tierWaits{order: waited.order, memory: waited.memory, values: true}
+		s.waited = pastWaits{order: waited.order, memory: waited.memory, values: true}
 	case !waited.memory && s.mayAddData(row) && l.lacksMemory():
-		s.waited = tierWaits{order: waited.order, memory: true}
-		l.Engine.Hooks.Tier.AwaitMemory(s.awaitWork())
+		s.waited = pastWaits{order: waited.order, memory: true}
+		l.Engine.Hooks.Tier.AwaitMemory(s.await(forTier))
 	default:
 		return false
-	}
-	if s.isReplicationSource() { // what it has sent must run, even if it has crashed
-		return true
-	}
-	if s.tierWait == nil {
-		s.tierWait = l.Engine.writeOrder.Begin(s.Conn)
-	}
-	writes := func(q ParsedCommand) bool {
-		return q.end >= p.end && q.row != nil && q.row.Flags&cmdtable.ReadOnly == 0
-	}
-	if l.batch[len(l.batch)-1].end < len(l.input) || slices.ContainsFunc(l.batch, writes) {
-		s.tierWait.ExpectWrite()
 	}
 	return true
 }
@@ -113,7 +83,7 @@ func (l *Loop) lacksMemory() bool {
 // mayAwaitTier reports whether a command with one key, which is locked, must take the slow path because it may have to
 // wait for the tier.
 func (l *Loop) mayAwaitTier(c *command.Ctx, row *cmdtable.Row) bool {
-	if row.Flags&cmdtable.Write != 0 && (l.Engine.Hooks.Tier.HasWaiters() || !l.Engine.writeOrder.IsEmpty()) {
+	if row.Flags&cmdtable.Write != 0 && l.Engine.Hooks.Tier.HasWaiters() {
 		return true
 	}
 	if l.Engine.Space.ColdValues() == 0 || !c.DB.NeedsDisk(c.Keys[0]) {
@@ -143,13 +113,13 @@ func (s *Session) readAhead(c *command.Ctx, p *ParsedCommand) bool {
 	if s.values == nil {
 		s.values = new(readahead.Window)
 	}
-	s.values.Await(plan, s.Loop.input, p.end, s.awaitWork())
+	s.values.Await(plan, s.Loop.input, p.end, s.await(forTier))
 	return true
 }
 
 // releaseValues frees the records that were read ahead for the session, unless it is still waiting for the tier.
 func (s *Session) releaseValues() {
-	if s.values != nil && (!s.awaitsWork || s.waited == tierWaits{}) {
+	if s.values != nil && s.waiting != forTier {
 		s.values.Release()
 		s.values, s.waited.values = nil, false
 	}

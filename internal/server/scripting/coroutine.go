@@ -79,8 +79,7 @@ func (g *Scripting) Run(s *engine.Session, c *command.Ctx, row *cmdtable.Row) (d
 	if a.awaitingInput {
 		c.Buf = append(c.Buf, a.debugOutput...)
 	} else {
-		s.AllowHalfClose()
-		s.Conn.PauseRead()
+		s.Wait(engine.ForResult)
 	}
 	return false
 }
@@ -274,6 +273,6 @@ func (l *scriptLoop) finishSuspended(s *engine.Session, mark int) {
 		s.Conn.CloseAfterReply()
 	} else if s.Blocked == nil {
 		// if the session is blocked, it is still waiting for its reply, so reading stays paused
-		s.Conn.ResumeRead()
+		s.Resume()
 	}
 }

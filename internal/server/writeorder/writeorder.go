@@ -1,75 +1,59 @@
-// Package writeorder keeps a write that waits for the tier from undoing a later write of the same client.
+// Package writeorder keeps a write that has had to wait from undoing a later write of the same client.
 //
 // A client that times out closes its connection, and writes on a new one. Its old write may still be waiting, while the
-// new one need not, or is resumed first by another event loop. The server cannot tell which connections belong
-// together, so it acts when a connection that waits is closed:
+// new one need not, or is resumed first by another event loop. The old commands cannot always be dropped, because a
+// script that has nothing more to send closes its connection too. The server cannot tell which connections belong
+// together, so if the commands of a closed connection are to run, all other writes of its user wait for them.
 //
-//	the client has waited for a reply first   it has given up, and its commands are dropped
-//	it has closed almost at once              its commands run, and all other writes wait for them
-//
-// The second kind may be a script that has nothing more to send, whose commands must not be lost. Treating all in that
-// way would make a slow disk hold up every writer once for each timeout, and so cause further timeouts. Ordering all
-// writes by key would make the writers of a popular key wait for each other's reads.
+// Making all users wait would let one with a small share of the CPU hold up the others. Ordering all writes by key
+// would make the writers of a popular key wait for each other's reads.
 package writeorder
 
 import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
-
-	"vermilion/internal/net/netpoll"
 )
 
-// A Queue holds the writers whose clients have hung up, in the order in which they run. The zero value is empty. Any
-// goroutine may use it.
+// A Queue holds the writers of one user whose clients have hung up, in the order in which they run. The zero value is
+// empty. Any goroutine may use it.
 type Queue struct {
 	mu       sync.Mutex
 	waits    []*Wait
 	isFilled atomic.Bool // waits is not empty
 }
 
-// A Wait lasts from when a connection begins to wait for the tier until the input that it had then has run.
+// A Wait begins when a connection whose input may contain a write has to wait. It lasts until that input has run.
 type Wait struct {
 	queue *Queue
-	conn  *netpoll.Conn
-	began time.Time
-
-	writes atomic.Bool // see ExpectWrite
 
 	// Guarded by queue.mu.
+	hungUp    bool
 	ended     bool
 	followers []func() // resume the writers that wait for this one and all before it
 }
 
-// Begin begins a wait, on the loop of conn. The caller must call End.
-func (q *Queue) Begin(conn *netpoll.Conn) *Wait {
-	w := &Wait{queue: q, conn: conn, began: time.Now()}
-	conn.OnHangup(w.hangUp)
-	return w
-}
+// Begin begins a wait, which holds up no client before HangUp. The caller must call End.
+func (q *Queue) Begin() *Wait { return &Wait{queue: q} }
 
-// ExpectWrite records that the input may contain a write. Otherwise the wait holds up no client. It is called on the
-// loop of the connection.
-func (w *Wait) ExpectWrite() {
-	// A hangup that came with the input is reported only in the next turn, after other connections have been served.
-	if !w.writes.Swap(true) && w.conn.HungUp() {
-		w.hangUp(netpoll.Hangup{})
-	}
-}
-
-func (w *Wait) hangUp(h netpoll.Hangup) {
+// HangUp records that the client has closed its connection, and that its commands are to run. It must be called at most
+// once.
+func (w *Wait) HangUp() {
 	q := w.queue
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	switch {
-	case w.ended:
-	case min(h.Idle, time.Since(w.began)) >= netpoll.ShortestTimeout: // Idle is unreliable for a hangup before the wait
-		w.conn.CloseAfterReply()
-	case w.writes.Load() && !slices.Contains(q.waits, w):
+	if !w.ended {
+		w.hungUp = true
 		q.waits = append(q.waits, w)
 		q.isFilled.Store(true)
 	}
+}
+
+// HasHungUp reports whether HangUp was called before End.
+func (w *Wait) HasHungUp() bool {
+	w.queue.mu.Lock()
+	defer w.queue.mu.Unlock()
+	return w.hungUp
 }
 
 // End ends the wait, and lets the writers behind it go on. w may be nil.
