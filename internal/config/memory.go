@@ -10,9 +10,20 @@ import (
 // MemoryLimit returns the limit that follows from maxmemory, or else from the capacity.
 func (c *Config) MemoryLimit() memory.Limit {
 	return memory.NewLimit(memory.Settings{
-		Maxmemory: c.Maxmemory, Evicts: c.MaxmemoryPolicy != NoEviction, HasCaches: c.HasCaches(),
-		Capacity: c.capacity, NearCapacity: c.nearCapacity,
+		Maxmemory: c.Maxmemory, Eviction: c.eviction(), Capacity: c.capacity, NearCapacity: c.nearCapacity,
 	})
+}
+
+func (c *Config) eviction() memory.Eviction {
+	switch {
+	case c.HasCaches():
+		return memory.EvictSome
+	case c.Maxmemory == 0 || c.MaxmemoryPolicy == NoEviction:
+		return memory.EvictNone
+	case c.MaxmemoryPolicy&EvictAllKeys == 0:
+		return memory.EvictSome
+	}
+	return memory.EvictAny
 }
 
 // SelectedPolicy returns cache-policy if there are cache databases, and otherwise maxmemory-policy. It decides what the

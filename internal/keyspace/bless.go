@@ -106,3 +106,6 @@ func (s *Space) BlessedKeys() BlessedKeys {
 	}
 	return all
 }
+
+// HasBlessed reports whether any key has ever been blessed. Any goroutine may call it.
+func (s *Space) HasBlessed() bool { return s.anyBlessed.Load() }

@@ -63,14 +63,11 @@ func (w *Worker) Unpin(pin PinnedBuffer) {
 	w.Unlock()
 }
 
-// RetiredSize returns the size in bytes of the value that contains the buffer if its key has been changed or deleted,
-// and otherwise 0. A short range of a string keeps the whole string in memory.
-func (pin *PinnedBuffer) RetiredSize() int { return pin.block.RetiredSize() }
-
-// RetainedBytes returns the pin's share of RetiredSize, which is divided equally among the pins of the value.
+// RetainedBytes returns the pin's share of its value if the key has been changed or deleted, and otherwise 0. The value
+// is divided equally among its pins. A short range of a string keeps the whole string in memory.
 func (pin *PinnedBuffer) RetainedBytes() int {
 	if n := pin.block.Retainers(); n != 0 {
-		return pin.RetiredSize() / n
+		return pin.block.RetiredSize() / n
 	}
 	return 0
 }

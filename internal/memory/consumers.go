@@ -51,7 +51,7 @@ var consumers = [consumerCount]struct {
 		"Values are compressed or go to the tier, and then `maxmemory-policy` applies."},
 	Clients: {allowance{8, 8}, false,
 		"Clients: buffers, transactions, subscriptions, and deleted values in unsent replies",
-		"They are paused, or disconnected."},
+		"They are paused."},
 	Snapshot: {allowance{8, 8}, false,
 		"Old values that a snapshot keeps", "Writers wait, or are refused."},
 	Replicas: {allowance{8, 4}, false,

@@ -11,6 +11,6 @@
 // writer has to wait. If the process would outgrow its capacity nevertheless, the owner of the buffer is
 // disconnected, or writes are refused.
 //
-// Cache databases are the exception: they shrink for clients that would otherwise be disconnected, because a reply may
-// be the only copy of a protected value.
+// A cache beside protected keys is the exception: it shrinks for clients that might otherwise be disconnected, because
+// a reply may be the only copy of a protected value.
 package memory

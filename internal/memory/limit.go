@@ -5,12 +5,21 @@ import "math"
 // unlimited stands for no limit. It is small enough that sums and percentages cannot overflow.
 const unlimited = math.MaxInt64 / 8
 
+// Eviction says which keys may be evicted.
+type Eviction uint8
+
+// The kinds of Eviction.
+const (
+	EvictNone Eviction = iota
+	EvictSome          // those with a TTL, or those of the cache databases
+	EvictAny
+)
+
 // Settings are what a Limit follows from. Sizes are in bytes.
 type Settings struct {
 	Maxmemory uint64 // 0 if it is not set
-	Evicts    bool   // maxmemory-policy allows eviction
-	HasCaches bool   // some databases are caches, and the keys of the others are never evicted
-	Capacity  int64  // beyond this, the kernel kills the process; 0 if unknown
+	Eviction  Eviction
+	Capacity  int64 // beyond this, the kernel kills the process; 0 if unknown
 	// NearCapacity makes Capacity the limit if Maxmemory is not set; see IsNear.
 	NearCapacity bool
 }
@@ -25,8 +34,7 @@ func IsNear(used, capacity int64) bool {
 type Limit struct {
 	bytes    int64 // 0 for none
 	ceiling  int64 // what the measured consumers can use together without being killed; 0 if unknown
-	evicts   bool  // any key may be evicted
-	caches   bool  // those of the cache databases may
+	eviction Eviction
 	implicit bool
 }
 
@@ -37,17 +45,18 @@ func NewLimit(s Settings) Limit {
 	case s.Maxmemory != 0:
 	case !s.NearCapacity:
 		return Limit{}
-	case s.HasCaches:
+	case s.Eviction != EvictNone:
 		// A cache always fills its limit, so the buffers need their allowances above it, as with maxmemory.
 		bytes := sizingRule.limitWithin(capacity)
-		return Limit{bytes: bytes, ceiling: max(capacity-unmeasured.of(bytes), bytes), caches: true, implicit: true}
+		ceiling := max(capacity-unmeasured.of(bytes), bytes)
+		return Limit{bytes: bytes, ceiling: ceiling, eviction: s.Eviction, implicit: true}
 	default:
 		// Since buffers count toward this limit, only the consumers that are not measured need room above it.
 		bytes := allowance{100 + unmeasured.percent, unmeasured.mib}.limitWithin(capacity)
 		// Writes are refused before any client is disconnected. Free pages can be released to make room for that.
 		return Limit{bytes: bytes, ceiling: bytes + consumers[FreePages].of(bytes), implicit: true}
 	}
-	l := Limit{bytes: int64(min(s.Maxmemory, unlimited)), evicts: s.Evicts, caches: s.HasCaches}
+	l := Limit{bytes: int64(min(s.Maxmemory, unlimited)), eviction: s.Eviction}
 	if capacity != 0 { // an operator who sets maxmemory too high for the capacity still gets all allowances
 		l.ceiling = max(capacity, l.Needed()) - unmeasured.of(l.bytes)
 	}
@@ -60,17 +69,23 @@ func (l Limit) IsSet() bool { return l.bytes != 0 }
 // IsImplicit reports whether the limit follows from the capacity, because maxmemory is not set.
 func (l Limit) IsImplicit() bool { return l.implicit }
 
-// Evicts reports whether keys may be evicted to keep the limit. An implicit limit evicts only from cache databases.
-func (l Limit) Evicts() bool { return l.evicts || l.caches }
+// Evicts reports whether keys may be evicted to keep the limit.
+func (l Limit) Evicts() bool { return l.eviction != EvictNone }
+
+// Protecting returns the limit for a server that exempts some keys from its policy.
+func (l Limit) Protecting() Limit {
+	l.eviction = min(l.eviction, EvictSome)
+	return l
+}
 
 // includesBuffers reports whether the buffers have no room above the limit.
-func (l Limit) includesBuffers() bool { return l.implicit && !l.caches }
+func (l Limit) includesBuffers() bool { return l.implicit && !l.Evicts() }
 
-// readerGrace returns what clients may have beyond their allowance before a cache database has to make room for them.
-// It never takes the process beyond its capacity.
+// readerGrace returns what clients may have beyond their allowance before the evictable keys have to make room for
+// them. It never takes the process beyond its capacity.
 func (l Limit) readerGrace() int64 {
 	switch {
-	case !l.caches:
+	case l.eviction != EvictSome:
 		return 0
 	case l.ceiling == 0:
 		return l.Of(ReaderGrace)

@@ -24,7 +24,7 @@ const (
 	BlessedExcess
 	// ReaderState is for each kind of state that read-only commands leave behind, such as cursors; see MayRetain.
 	ReaderState
-	// ReaderGrace is for the deleted values of clients that keep reading, as far as the capacity allows.
+	// ReaderGrace is for slow readers beside protected keys, as far as the capacity allows.
 	ReaderGrace
 	// ReadAhead is for the cold values that are being read.
 	ReadAhead
@@ -81,9 +81,9 @@ func (l Limit) Of(p Part) int64 {
 
 // MayDefer reports whether a writer whose time is up may leave an excess to background eviction, although it has not
 // yet made room for owed bytes of its own. Protected data that outran the eviction of a cache would stay above the
-// limit for good, so with cache databases the writers have to keep pace.
+// limit for good, so beside such data the writers have to keep pace.
 func (l Limit) MayDefer(excess, owed int64) bool {
-	return !l.caches || owed <= 0 || excess <= l.Of(Tolerance)
+	return l.eviction != EvictSome || owed <= 0 || excess <= l.Of(Tolerance)
 }
 
 // MayRetain limits one kind of state that read-only commands leave behind. It reports whether the state, which now has

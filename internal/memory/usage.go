@@ -31,8 +31,8 @@ func (u Usage) Counted() (n int64) {
 		}
 	}
 	// A server that must not evict refuses writes rather than disconnect a slow reader, whose reply may be the only
-	// copy of a value. So does one with cache databases, but only after these have given up their memory.
-	if !u.Limit.evicts {
+	// copy of a value. So does one that may evict some keys, but only after these have given up their memory.
+	if u.Limit.eviction != EvictAny {
 		n += max(0, u.beyondAllowance(Clients)-u.Limit.readerGrace())
 	}
 	return n
@@ -79,24 +79,12 @@ func (u Usage) MayReceive(size int64) bool {
 	return !overflows && !u.PausesOutput()
 }
 
-// A Client describes a client with large buffers.
-type Client struct {
-	Stopped        bool  // it has not read its replies for several seconds
-	Replies        int64 // the size of its unsent replies, which cannot grow while it is paused
-	LargestDeleted int64 // the size of the largest deleted value that its unsent replies keep in memory
-}
-
-// Disconnects reports whether a client has too much memory. Its largest deleted value comes on top of the room for
-// clients, so that a value of any size can be overwritten while it is being sent. A server with keys that it must
-// not evict disconnects no client, as long as the process is not in danger. One reply that is being read is no danger,
-// because its memory has been spent already.
-func (u Usage) Disconnects(c Client) bool {
-	over := u.Bytes[Clients] - c.LargestDeleted - u.Budget(Clients)
-	if !c.Stopped {
-		u.Bytes[Clients] -= c.Replies
-	}
-	return u.Endangers(Clients) ||
-		(u.Limit.evicts && over > 0 && (c.Stopped || (c.LargestDeleted != 0 && over > u.Limit.Of(ReaderGrace))))
+// Disconnects reports whether a client with large buffers must go, which is so only if the process is in danger.
+// reading is the size of the replies that the client is busy reading. They are no danger, because their memory has been
+// spent already, and they cannot grow while the client is paused.
+func (u Usage) Disconnects(reading int64) bool {
+	u.Bytes[Clients] -= reading
+	return u.Endangers(Clients)
 }
 
 // Remedies says what could bring the data below the limit.

@@ -11,16 +11,16 @@ func usage(s Settings, data, clients, snapshot, replicas int64) Usage {
 
 // With 100 MiB, the allowances are 16 MiB for clients, 16 for a snapshot and 12 for replicas. The sizing rule gives 200.
 var (
-	cache       = Settings{Maxmemory: 100 * mib, Evicts: true}
+	cache       = Settings{Maxmemory: 100 * mib, Eviction: EvictAny}
 	store       = Settings{Maxmemory: 100 * mib}
-	tightCache  = Settings{Maxmemory: 100 * mib, Evicts: true, Capacity: 200 * mib}
+	tightCache  = Settings{Maxmemory: 100 * mib, Eviction: EvictAny, Capacity: 200 * mib}
 	tightStore  = Settings{Maxmemory: 100 * mib, Capacity: 200 * mib}
-	roomyCache  = Settings{Maxmemory: 100 * mib, Evicts: true, Capacity: 2000 * mib}
-	inContainer = Settings{Evicts: true, Capacity: 156 * mib, NearCapacity: true} // its limit is 100 MiB
+	roomyCache  = Settings{Maxmemory: 100 * mib, Eviction: EvictAny, Capacity: 2000 * mib}
+	inContainer = Settings{Capacity: 156 * mib, NearCapacity: true} // its limit is 100 MiB
 
-	shared            = Settings{Maxmemory: 100 * mib, HasCaches: true, Capacity: 2000 * mib}
-	tightShared       = Settings{Maxmemory: 100 * mib, HasCaches: true, Capacity: 200 * mib}
-	sharedInContainer = Settings{HasCaches: true, Capacity: 200 * mib, NearCapacity: true} // its limit is 100 MiB
+	shared            = Settings{Maxmemory: 100 * mib, Eviction: EvictSome, Capacity: 2000 * mib}
+	tightShared       = Settings{Maxmemory: 100 * mib, Eviction: EvictSome, Capacity: 200 * mib}
+	sharedInContainer = Settings{Eviction: EvictSome, Capacity: 200 * mib, NearCapacity: true} // its limit is 100 MiB
 )
 
 func TestDecide(t *testing.T) {
@@ -59,28 +59,21 @@ func TestDecide(t *testing.T) {
 }
 
 func TestDisconnects(t *testing.T) {
-	stopped := Client{Stopped: true}
 	for name, c := range map[string]struct {
-		usage  Usage
-		client Client
-		want   bool
+		usage   Usage
+		reading int64
+		want    bool
 	}{
-		"within the allowance":           {usage(tightCache, 100, 15, 40, 0), stopped, false},
-		"within the free memory":         {usage(cache, 50, 60, 0, 0), stopped, false},
-		"a replica has taken that":       {usage(cache, 50, 60, 0, 40), stopped, true},
-		"has stopped reading":            {usage(cache, 100, 17, 0, 0), stopped, true},
-		"keeps reading":                  {usage(roomyCache, 100, 500, 0, 0), Client{}, false},
-		"one large deleted value":        {usage(cache, 100, 60, 0, 0), Client{Stopped: true, LargestDeleted: 50 * mib}, false},
-		"keeps deleting":                 {usage(cache, 100, 60, 0, 0), Client{LargestDeleted: mib}, true},
-		"its reply may be the only copy": {usage(store, 100, 500, 0, 0), stopped, false},
-		"also beside a cache":            {usage(shared, 100, 500, 0, 0), stopped, false},
-		"which has made room for it":     {usage(tightShared, 50, 66, 0, 0), stopped, false},
-		"writes are refused first":       {usage(inContainer, 80, 25, 0, 0), Client{}, false},
-		"reads one large reply":          {usage(inContainer, 80, 50, 0, 0), Client{Replies: 49 * mib}, false},
-		"one of two such readers":        {usage(inContainer, 80, 99, 0, 0), Client{Replies: 49 * mib}, true},
-		"the process is in danger":       {usage(tightStore, 100, 50, 0, 0), Client{}, true},
+		"within the allowance":     {usage(tightCache, 100, 15, 40, 0), 0, false},
+		"the capacity is unknown":  {usage(cache, 100, 500, 0, 0), 0, false},
+		"the capacity has room":    {usage(roomyCache, 100, 500, 0, 0), 0, false},
+		"a cache has made room":    {usage(tightShared, 50, 66, 0, 0), 0, false},
+		"writes are refused first": {usage(inContainer, 80, 25, 0, 0), 0, false},
+		"reads one large reply":    {usage(inContainer, 80, 50, 0, 0), 49 * mib, false},
+		"one of two such readers":  {usage(inContainer, 80, 99, 0, 0), 49 * mib, true},
+		"the process is in danger": {usage(tightStore, 100, 50, 0, 0), 0, true},
 	} {
-		if got := c.usage.Disconnects(c.client); got != c.want {
+		if got := c.usage.Disconnects(c.reading); got != c.want {
 			t.Errorf("%s: %t, want %t", name, got, c.want)
 		}
 	}
@@ -106,7 +99,7 @@ func TestAllowancesAddUp(t *testing.T) {
 
 func TestImplicitLimit(t *testing.T) {
 	for _, capacity := range []int64{16 * mib, 256 * mib, 1 << 40} {
-		l := NewLimit(Settings{Evicts: true, Capacity: capacity, NearCapacity: true})
+		l := NewLimit(Settings{Capacity: capacity, NearCapacity: true})
 		if !l.IsImplicit() || l.Evicts() || l.ReportedBytes() <= 0 || l.ReportedBytes() >= capacity || l.Percent(10) != 0 {
 			t.Errorf("with a capacity of %d, the limit is %+v", capacity, l)
 		}

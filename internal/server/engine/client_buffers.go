@@ -9,7 +9,7 @@ import (
 )
 
 // No key is evicted for the buffers of clients. Instead, a client waits until it has read its replies, or until there
-// is room for its large command. It is disconnected only if waiting does not help.
+// is room for its large command. It is disconnected only if the process is in danger.
 
 // pauseForOutput makes a client wait until it has read its replies, if clients have too much memory. The server goes on
 // reading meanwhile, because many clients send a whole pipeline before they read. So the pause is of use only as long
@@ -140,7 +140,7 @@ func (l *Loop) dropSlowReplicas() {
 	}
 }
 
-// readGraceMs is how long a client may read nothing while clients have too much memory.
+// readGraceMs is how long a client may read nothing, and still count as reading; see memory.Usage.Disconnects.
 const readGraceMs = 5000
 
 // noteProgress records whether the client has read since the last tick. It restarts the grace period unless output has
@@ -172,7 +172,7 @@ func (l *Loop) limitClients() {
 		return
 	}
 	u := e.Memory()
-	if u.Bytes[memory.Clients] <= u.Limit.Allowance(memory.Clients) ||
+	if !u.Endangers(memory.Clients) ||
 		!slices.ContainsFunc(l.Sessions, func(s *Session) bool { return s.hasTooMuch(u, l.Worker.Now) }) {
 		return
 	}
@@ -192,9 +192,9 @@ func (s *Session) hasTooMuch(u memory.Usage, now int64) bool {
 	if s.memory <= MaxRetainedBuffer || s.noEvict {
 		return false
 	}
-	c := memory.Client{Stopped: s.stoppedReading(now), LargestDeleted: int64(s.largestRetainedValue())}
-	if s.Class == config.ClientNormal && !s.monitoring && s.Roles.Tracking == nil { // the others get messages
-		c.Replies = int64(s.Buffers.Backlog)
+	getsMessages := s.Class != config.ClientNormal || s.monitoring || s.Roles.Tracking != nil
+	if getsMessages || s.stoppedReading(now) {
+		return u.Disconnects(0)
 	}
-	return u.Disconnects(c)
+	return u.Disconnects(int64(s.Buffers.Backlog))
 }

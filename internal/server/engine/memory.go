@@ -32,6 +32,9 @@ func (e *Engine) Memory() memory.Usage {
 	const fewConnections = 8 << 10
 	replicas, replies, clients := e.ReplicaBufferMemory(), e.retainedByReplies(), e.clientBuffers()
 	u := memory.Usage{Limit: e.Limit().Below(e.Process.Ceiling.Load())}
+	if e.Space.HasBlessed() {
+		u.Limit = u.Limit.Protecting()
+	}
 	u.Bytes[memory.Data] = e.dataAndBacklog() - replicas + min(clients, fewConnections)
 	if e.Hooks.Reclaimable != nil {
 		u.Bytes[memory.Data] -= e.Hooks.Reclaimable()

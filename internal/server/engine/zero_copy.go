@@ -117,11 +117,3 @@ func (e *Engine) retainedByReplies() (n int64) {
 	}
 	return n
 }
-
-// largestRetainedValue returns the size in bytes of the largest deleted value in the session's unsent replies.
-func (s *Session) largestRetainedValue() (n int) {
-	for pin := range s.unsentPins {
-		n = max(n, pin.RetiredSize())
-	}
-	return n
-}

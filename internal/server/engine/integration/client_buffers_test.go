@@ -55,8 +55,7 @@ func TestWriterThatNeverReadsGoesOn(t *testing.T) {
 	const size, writes = 60_000, 400
 	c := newFullCache(t, cacheValues["string"](size), 1)
 	c.raiseLimit(1 << 20)
-	// On a slow machine, the client would otherwise be disconnected for reading nothing before its writes have run.
-	pipeline := [][]string{{"client", "no-evict", "on"}}
+	var pipeline [][]string
 	for range 400 {
 		pipeline = append(pipeline, []string{"get", "key:0"})
 	}
@@ -96,7 +95,7 @@ func TestUnreadRepliesMayUseFreeMemory(t *testing.T) {
 	})
 }
 
-func TestStalledSubscriberIsDisconnected(t *testing.T) {
+func TestStalledSubscriberStaysWithinTheCapacity(t *testing.T) {
 	servertest.Run(t, func(t *testing.T) {
 		const values = 100
 		c := newFullCache(t, cacheValues["string"](10_000), values)
@@ -107,12 +106,68 @@ func TestStalledSubscriberIsDisconnected(t *testing.T) {
 			c.Do("publish", "news", strings.Repeat("x", 100_000))
 		}
 		c.add(1)
-		w := c.server.Space.NewWorker()
-		c.Await("the eviction of the subscriber", func() bool {
-			w.Exclusively(func() { c.server.SimulateClockStep(-time.Second) })
-			return c.number("evicted_clients") == 1
-		})
+		time.Sleep(time.Minute)
+		c.Want("publish news x", "1")
+		c.setCapacity(1) // the server then has what the sizing rule says
+		c.AwaitField("evicted_clients", "1")
 		c.Want("dbsize", strconv.Itoa(values+1))
+	})
+}
+
+// A worker pops jobs beside a full cache, and is then busy. The cache makes room if the jobs were protected.
+func TestBusyWorkerKeepsItsJobs(t *testing.T) {
+	for name, c := range map[string]struct {
+		config  string
+		shrinks bool
+	}{
+		"volatile": {"config set maxmemory-policy volatile-lru", true},
+		"blessed":  {"bless set jobs no-evict", true},
+		"allkeys":  {"ping", false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			servertest.Run(t, func(t *testing.T) { testBusyWorker(t, c.config, c.shrinks) })
+		})
+	}
+}
+
+func testBusyWorker(t *testing.T, config string, shrinks bool) {
+	const jobs, pages, size = 30, 30, 1 << 20
+	value := strings.Repeat("x", size)
+	c := newFullCache(t, []string{"set", value, "ex", "9999"}, pages, servertest.WithoutJournal)
+	c.raiseLimit((jobs + 4) * size)
+	for range jobs {
+		c.Do("rpush", "jobs", value)
+	}
+	c.Line(config)
+	if shrinks {
+		c.setCapacity(1) // the server then has what the sizing rule says
+	}
+	worker := c.server.Dial()
+	worker.Send("lpop", "jobs", strconv.Itoa(jobs))
+	c.Await("LPOP", func() bool { return c.Line("exists jobs").Int == 0 })
+	c.add(jobs + 4)
+	time.Sleep(time.Minute)
+	if kept := c.Line("dbsize").Int; (kept < pages+jobs-4) != shrinks {
+		t.Errorf("the cache has %d pages", kept)
+	}
+	if n := len(worker.Receive().Elems); n != jobs {
+		t.Errorf("the worker has got %d jobs", n)
+	}
+}
+
+// Some libraries send a whole pipeline before they read, however long that takes.
+func TestSlowPipelineGetsAllReplies(t *testing.T) {
+	servertest.Run(t, func(t *testing.T) {
+		const pairs = 200
+		c := newFullCache(t, cacheValues["string"](100_000), 20, servertest.WithoutJournal)
+		client := c.server.Dial()
+		for range pairs {
+			client.SendAll([]string{"set", "k", c.write[1]}, []string{"get", "k"})
+			time.Sleep(100 * time.Millisecond)
+		}
+		for range 2 * pairs {
+			client.Receive()
+		}
 	})
 }
 

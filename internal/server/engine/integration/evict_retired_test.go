@@ -2,7 +2,6 @@ package integration_test
 
 import (
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"strconv"
@@ -260,7 +259,7 @@ func TestBackgroundFreeEvictsNothing(t *testing.T) {
 }
 
 // TestUnreadRepliesEvictNothing checks that values which a client has requested, but does not read, cause no further
-// evictions, and that the client is disconnected once it keeps too many of them alive.
+// evictions, and that the client is disconnected once it keeps more of them alive than the capacity allows.
 func TestUnreadRepliesEvictNothing(t *testing.T) {
 	testclock.Real(t) // only epoll sends values without a copy, as far as a socket takes them
 	const values = 30
@@ -278,6 +277,8 @@ func TestUnreadRepliesEvictNothing(t *testing.T) {
 	}
 	c.add(2 * values)
 	c.wantKeys(values)
+	c.Want("config set maxmemory 4mb", "OK")
+	c.setCapacity(1) // the server then has what the sizing rule says
 	c.AwaitField("evicted_clients", "1")
 	c.Await("the release of the values", func() bool { return c.server.Space.RetiredMemory() == 0 })
 }
@@ -308,6 +309,7 @@ func TestUnreadRepliesAreBounded(t *testing.T) {
 		t.Run(read[0], func(t *testing.T) {
 			c := newFullCache(t, cacheValues["string"](4<<20), 4)
 			c.raiseLimit(10 << 20)
+			c.setCapacity(1)                   // the server then has what the sizing rule says
 			c.Want("debug pause-cron 1", "OK") // the limit must not depend on a tick between the commands
 			var pipeline [][]string
 			for range rounds {
@@ -346,28 +348,8 @@ func TestReaderOfDeletedValuesStaysConnected(t *testing.T) {
 	}
 }
 
-// TestReaderHasGracePeriod checks that a client is not disconnected as soon as the memory of its reply is needed.
-func TestReaderHasGracePeriod(t *testing.T) {
-	testclock.Real(t) // only epoll sends values without a copy, as far as a socket takes them
-	const values, size = 20, 1 << 20
-	c := newFullCache(t, cacheValues["string"](size), values)
-	c.raiseLimit(size)
-	var pipeline [][]string
-	for i := range values {
-		pipeline = append(pipeline, []string{"getdel", "key:" + strconv.Itoa(i)})
-	}
-	pipeline = append(pipeline, []string{"config", "set", "maxmemory", "1mb"})
-	reader := c.server.Dial()
-	reader.SendAll(pipeline...)
-	c.AwaitField("maxmemory", "1048576")
-	time.Sleep(3 * engine.CronPeriod) // a tick must have the chance to disconnect the reader
-	for range pipeline {
-		reader.Receive()
-	}
-}
-
-// TestPartOfValueIsProgress checks that a client may need longer than the grace period for one value, but may not stop.
-func TestPartOfValueIsProgress(t *testing.T) {
+// TestReaderOutlastsALowerLimit checks that a client stays connected although the memory of its reply is needed.
+func TestReaderOutlastsALowerLimit(t *testing.T) {
 	testclock.Real(t) // only epoll sends values without a copy, as far as a socket takes them
 	c := newFullCache(t, cacheValues["string"](12<<20), 3)
 	c.raiseLimit(12 << 20)
@@ -375,21 +357,13 @@ func TestPartOfValueIsProgress(t *testing.T) {
 	reader.SendAll(servertest.Words("mget key:0 key:1 key:2"), servertest.Words("del key:0 key:1 key:2"),
 		servertest.Words("config set maxmemory 1mb"))
 	c.AwaitField("maxmemory", "1048576")
-	w := c.server.Space.NewWorker()
-	age := func(by time.Duration) { // moves the server's timestamps into the past
-		w.Exclusively(func() { c.server.SimulateClockStep(-by) })
-	}
-	for i := range 8 {
-		if _, err := io.CopyN(io.Discard, reader.Conn, 1<<20); err != nil {
-			t.Fatalf("after %d MB: %v", i, err)
-		}
-		age(time.Second)
+	for range 2 {
 		time.Sleep(2 * engine.CronPeriod) // a tick must have the chance to disconnect the reader
+		c.server.Space.NewWorker().Exclusively(func() { c.server.SimulateClockStep(-time.Minute) })
 	}
-	c.Await("the eviction of the reader", func() bool {
-		age(time.Second)
-		return c.number("evicted_clients") == 1
-	})
+	for range 3 {
+		reader.Receive()
+	}
 }
 
 // TestSlowReaderWithoutEviction checks that a server with noeviction refuses writes, instead of disconnecting a client
