@@ -12,6 +12,7 @@ import (
 	"vermilion/test/grouptest/simulated"
 	"vermilion/test/oracle"
 	"vermilion/test/world"
+	"vermilion/test/world/replicated"
 )
 
 const tooMany = "max number of clients reached for this user"
@@ -153,6 +154,39 @@ func TestDebtOfDefaultUser(t *testing.T) {
 		if _, err := debtor.Read(); err != nil || time.Since(began) > time.Minute {
 			t.Errorf("after %v: %v", time.Since(began), err)
 		}
+	})
+}
+
+// Sentinels log in as the default user, which is deep in debt and has no free place.
+func TestLimitsCauseNoFailover(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world.World) {
+		set := replicated.Start(t, w, 1)
+		set.StartSentinels(3)
+		debtor := connect(t, w, set.Servers[0].Addr())
+		debtor.Must(t, "ACL", "SETUSER", "default", "max-cpu-percent=1", "max-connections=1")
+		debtor.Must(t, "DEBUG", "SLEEP", "3") // takes five minutes to pay off
+		time.Sleep(2 * replicated.DownAfter)
+		if n := w.CountLogged("+sdown"); n != 0 {
+			t.Fatalf("the Sentinels have logged +sdown %d times", n)
+		}
+		began := time.Now()
+		set.Sentinels[0].Must("SENTINEL", "FAILOVER", replicated.MasterName)
+		set.AwaitFailover(set.Servers[0])
+		if took := time.Since(began); took > 10*time.Second {
+			t.Errorf("a planned failover has taken %v", took)
+		}
+	})
+}
+
+func TestScriptKillNeedsNoPlace(t *testing.T) {
+	simulate(t, func(t *testing.T, w *world.World) {
+		n := w.Start("server")
+		connect(t, w, n.Addr()).Must(t, "ACL", "SETUSER", "default", "max-connections=1")
+		operator := connect(t, w, n.Addr())
+		oracle.WantError(t, operator, tooMany, "GET", "k")
+		oracle.WantError(t, operator, tooMany, "PUBLISH", "news", "x")
+		oracle.WantError(t, operator, "NOTBUSY", "SCRIPT", "KILL")
+		oracle.WantError(t, operator, "NOTBUSY", "FUNCTION", "KILL")
 	})
 }
 

@@ -13,7 +13,7 @@
 // A client needs one of its user's places to run commands. A login for which no place is free is refused. But a
 // connection can also get its user without a login that could be refused, as the default user or by a certificate, and
 // at a login nothing tells a replica or an administrator from an application. Such a client goes on without a place. It
-// may only replicate, diagnose and administer until it gets one. The server closes it to make room for another.
+// may run only the commands of [IsExempt] until it gets one. The server closes it to make room for another.
 //
 // # CPU time
 //

@@ -6,6 +6,7 @@ import (
 
 	"vermilion/internal/acl"
 	"vermilion/internal/cmdtable"
+	"vermilion/internal/protocol/replication"
 )
 
 // privileged are the command lines by which an administrator and a replica are recognized.
@@ -19,26 +20,24 @@ func NeedsPlace(u *acl.User) bool {
 	})
 }
 
-// IsExempt reports whether a command runs whatever the limits of its user. These are the commands of administration and
-// replication, except for DEBUG and MODULE.
-func IsExempt(row *cmdtable.Row) bool {
-	return row.Flags&(cmdtable.Admin|cmdtable.Protected) == cmdtable.Admin
-}
-
-// IsGreeting reports whether a command that follows n others on its connection is a part of the login, which must not
-// wait for the share of the default user. A replica sends PING before AUTH.
-func IsGreeting(row *cmdtable.Row, n int64) bool {
-	return n < 2 && (row.Flags&cmdtable.NoAuth != 0 || row == pingRow)
-}
-
-var pingRow = cmdtable.Lookup([]byte("ping"))
-
-// RunsWithoutPlace reports whether a client may run a command although its user has too many connections. Operators and
-// Sentinels must be able to see that the server is alive. A transaction must fail as a whole, so only its commands are
-// refused.
-func RunsWithoutPlace(row *cmdtable.Row) bool {
-	return row.Flags&(cmdtable.NoAuth|cmdtable.Diagnostic) != 0 || IsExempt(row) ||
-		slices.Contains([]string{"ping", "multi", "exec", "discard"}, row.Name)
+// IsExempt reports whether a command runs whatever the limits of its user. A limit must not cause a failover, fail a
+// probe or a backup, or lock out an operator. The caller must also exempt EXEC if all queued commands are.
+func IsExempt(row *cmdtable.Row, argv [][]byte) bool {
+	const (
+		logsIn    = cmdtable.NoAuth
+		diagnoses = cmdtable.Diagnostic
+		rescues   = cmdtable.AllowBusy // such as SCRIPT KILL
+	)
+	switch row.FullName() {
+	case "ping", "client|setname", "client|setinfo", "cluster|info", "cluster|nodes", "cluster|shards", "cluster|slots":
+		return true
+	case "publish":
+		return len(argv) == 3 && string(argv[1]) == replication.SentinelChannel
+	case "subscribe":
+		return len(argv) == 2 && string(argv[1]) == replication.SentinelChannel
+	}
+	administers := row.Flags&(cmdtable.Admin|cmdtable.Protected) == cmdtable.Admin // not DEBUG or MODULE
+	return administers || row.Flags&(logsIn|diagnoses|rescues) != 0
 }
 
 // Refuse counts a command for which the user has no place, and returns the error reply. It begins like the reply for

@@ -46,10 +46,20 @@ func (s *Session) UpdateAccount() {
 	}
 }
 
+// isExempt reports whether a command runs whatever the limits of the session's user.
+func (s *Session) isExempt(row *cmdtable.Row, argv [][]byte) bool {
+	if row != ExecRow || s.multi == nil {
+		return accounts.IsExempt(row, argv)
+	}
+	exempt := true
+	s.multi.each(func(row *cmdtable.Row, argv [][]byte) { exempt = exempt && accounts.IsExempt(row, argv) })
+	return exempt
+}
+
 // refuseWithoutPlace returns the error for a command of a session that has no place and gets none now, or "".
-func (s *Session) refuseWithoutPlace(row *cmdtable.Row) string {
+func (s *Session) refuseWithoutPlace(row *cmdtable.Row, argv [][]byte) string {
 	s.UpdateAccount()
-	if s.account.HasPlace() || accounts.RunsWithoutPlace(row) {
+	if s.account.HasPlace() || s.isExempt(row, argv) {
 		return ""
 	}
 	return s.Loop.Engine.Counters.Accounts.Refuse(s.User, s.Loop.Index)
@@ -58,9 +68,9 @@ func (s *Session) refuseWithoutPlace(row *cmdtable.Row) string {
 // awaitsShare postpones the session if its next command must wait for its user's share, and reports whether it did.
 func (s *Session) awaitsShare(p *ParsedCommand) bool {
 	l := s.Loop
-	row := l.Engine.Commands.Resolve(l.Argv[p.from:p.to])
-	exempt := row != nil && (accounts.IsExempt(row) || accounts.IsGreeting(row, s.traffic.commands+l.Clock.n))
-	if exempt || s.account.MayRun(l.Clock.Now()-l.Clock.Began) {
+	argv := l.Argv[p.from:p.to]
+	row := l.Engine.Commands.Resolve(argv)
+	if (row != nil && s.isExempt(row, argv)) || s.account.MayRun(l.Clock.Now()-l.Clock.Began) {
 		return false
 	}
 	s.Wait(forShare)

@@ -99,7 +99,7 @@ func (s *Session) refuse(c *command.Ctx, row *cmdtable.Row, p *ParsedCommand) st
 		return errNoAuth
 	}
 	if !s.account.HasPlace() {
-		if text := s.refuseWithoutPlace(row); text != "" {
+		if text := s.refuseWithoutPlace(row, c.Args); text != "" {
 			return text
 		}
 	}
