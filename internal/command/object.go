@@ -43,7 +43,7 @@ func objectFreq(c *Ctx) {
 	e, ok := inspect(c)
 	switch {
 	case !ok:
-	case c.Cfg.SelectedPolicy()&config.EvictLFU == 0:
+	case c.Cfg.EvictionPolicy()&config.EvictLFU == 0:
 		c.Error(errPolicyNotLFU)
 	default:
 		c.Int(int64(c.W.Frequency(e)))
@@ -54,7 +54,7 @@ func objectIdletime(c *Ctx) {
 	e, ok := inspect(c)
 	switch {
 	case !ok:
-	case c.Cfg.SelectedPolicy()&config.EvictLFU != 0:
+	case c.Cfg.EvictionPolicy()&config.EvictLFU != 0:
 		c.Error(errPolicyLFU)
 	default:
 		c.Int(c.W.IdleSeconds(e))

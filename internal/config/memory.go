@@ -18,7 +18,7 @@ func (c *Config) eviction() memory.Eviction {
 	switch {
 	case c.HasCaches():
 		return memory.EvictSome
-	case c.Maxmemory == 0 || c.MaxmemoryPolicy == NoEviction:
+	case c.MaxmemoryPolicy == NoEviction:
 		return memory.EvictNone
 	case c.MaxmemoryPolicy&EvictAllKeys == 0:
 		return memory.EvictSome
@@ -26,22 +26,13 @@ func (c *Config) eviction() memory.Eviction {
 	return memory.EvictAny
 }
 
-// SelectedPolicy returns cache-policy if there are cache databases, and otherwise maxmemory-policy. It decides what the
-// access clocks of all keys record, whether or not there is a limit.
-func (c *Config) SelectedPolicy() EvictionPolicy {
+// EvictionPolicy returns cache-policy if there are cache databases, and otherwise maxmemory-policy. It applies to the
+// databases that are not protected (see Protects), and decides what the access clocks of all keys record.
+func (c *Config) EvictionPolicy() EvictionPolicy {
 	if c.HasCaches() {
 		return c.CachePolicy
 	}
 	return c.MaxmemoryPolicy
-}
-
-// EvictionPolicy returns the policy in force, for the databases that are not protected; see Protects. Without
-// maxmemory, only cache databases lose keys at the capacity.
-func (c *Config) EvictionPolicy() EvictionPolicy {
-	if !c.HasCaches() && c.MemoryLimit().IsImplicit() {
-		return NoEviction
-	}
-	return c.SelectedPolicy()
 }
 
 // SetCapacity sets the fields Capacity and NearCapacity of memory.Settings, and calls the functions that wait for a

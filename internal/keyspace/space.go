@@ -277,8 +277,8 @@ func (s *Space) releaseStripes() {
 
 // ConfigChanged caches the parameters that the hot paths need. The gate must be held exclusively.
 func (s *Space) ConfigChanged() {
-	s.lfu = s.cfg.SelectedPolicy()&config.EvictLFU != 0
-	s.lrm = s.cfg.SelectedPolicy()&config.EvictLRM != 0
+	s.lfu = s.cfg.EvictionPolicy()&config.EvictLFU != 0
+	s.lrm = s.cfg.EvictionPolicy()&config.EvictLRM != 0
 	s.configVersion++
 	s.compression.configure(s.cfg)
 	s.revisitAllStripes()

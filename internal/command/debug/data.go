@@ -68,7 +68,7 @@ func Object(c *command.Ctx) {
 		return
 	}
 	idle := c.W.IdleSeconds(e)
-	if c.Cfg.SelectedPolicy()&config.EvictLFU != 0 {
+	if c.Cfg.EvictionPolicy()&config.EvictLFU != 0 {
 		idle = 0
 	}
 	text := fmt.Appendf(nil, "Value at:%p refcount:1 encoding:%s serializedlength:%d lru:%d lru_seconds_idle:%d",

@@ -124,7 +124,7 @@ func NewSaver(
 ) *Saver {
 	o.SkipIncompressible = true
 	s := &Saver{
-		policy: cfg.SelectedPolicy(), space: space, stripes: make([]stripeSaver, space.Stripes()),
+		policy: cfg.EvictionPolicy(), space: space, stripes: make([]stripeSaver, space.Stripes()),
 		db: -1, version: o.Version, searchIndexData: info.IndexData,
 	}
 	s.requireVersion(rdb.VersionMin)

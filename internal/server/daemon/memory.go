@@ -108,7 +108,7 @@ func (c *capacity) warn(now time.Time) {
 	if c.srv.Counters.RefusedNearCapacity.Swap(false) && now.Sub(c.warnedAt) >= interval {
 		c.warnedAt = now
 		c.log.Warningf("WARNING: Writes are refused, because the server uses %d MiB, and the kernel would kill it at "+
-			"%d MiB. Delete keys, add memory, or set maxmemory and a maxmemory-policy that evicts.",
+			"%d MiB. Delete keys, add memory, or set a maxmemory-policy that evicts.",
 			c.srv.UsedMemory()>>20, c.bytes>>20)
 	}
 }

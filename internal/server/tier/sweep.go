@@ -94,7 +94,7 @@ func (s *sweep) spillBucket(w *keyspace.Worker, db *keyspace.DB, a *arena.Arena,
 // isLeastUsed ranks e among the recent candidates, and reports whether it is in the least used half.
 func (s *sweep) isLeastUsed(w *keyspace.Worker, e entry.Entry) bool {
 	disuse := uint64(w.IdleSeconds(e))
-	if s.cfg.SelectedPolicy()&config.EvictLFU != 0 {
+	if s.cfg.EvictionPolicy()&config.EvictLFU != 0 {
 		disuse = uint64(255 - w.Frequency(e))
 	}
 	score := disuse<<32 | uint64(w.Rng.Uint32()) // access clocks are coarse, so there are many ties to break

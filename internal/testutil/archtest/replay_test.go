@@ -19,7 +19,7 @@ var harmlessState = []struct{ file, expression string }{
 	// Encodings, which no propagated command can observe:
 	{`.*`, `Cfg\.(\w+Max(Listpack|Intset)\w+|StreamNodeMax\w+|Array\w+|Rdbcompression|ListCompressDepth)`},
 	// Settings that do not affect the data:
-	{`.*`, `Cfg\.(Lazy\w+|NotifyKeyspaceEvents|SelectedPolicy|SanitizeDumpPayload|ClusterCompatibility\w+)`},
+	{`.*`, `Cfg\.(Lazy\w+|NotifyKeyspaceEvents|EvictionPolicy|SanitizeDumpPayload|ClusterCompatibility\w+)`},
 	{`sort_order`, `Cfg\.Collation`}, // not used with STORE
 	// The mode of the server:
 	{`.*`, `Cfg\.(Sharded|Failover|ClusterDatabases|RaftGroup)`},

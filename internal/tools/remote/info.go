@@ -54,7 +54,9 @@ func (f Fields) Keys() (total int64) {
 }
 
 // Evicts reports whether the fields of INFO memory describe a server that evicts from any database when it is full.
-func (f Fields) Evicts() bool { return f.Int("maxmemory") > 0 && f["maxmemory_policy"] != "noeviction" }
+func (f Fields) Evicts() bool {
+	return (f.Int("maxmemory") > 0 || f.Int("implicit_maxmemory") > 0) && f["maxmemory_policy"] != "noeviction"
+}
 
 // HasCaches reports whether the server has cache databases. It evicts their keys in spite of its maxmemory_policy, and
 // also without maxmemory.

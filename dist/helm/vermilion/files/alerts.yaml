@@ -74,6 +74,7 @@ groups:
               redis_memory_max_bytes{job!=""} > 0
               and on (job, instance) redis_instance_info{job!="",maxmemory_policy="noeviction"}
               or vermilion_implicit_maxmemory_bytes{job!=""} > 0
+              unless on (job, instance) redis_instance_info{job!="",maxmemory_policy=~"(allkeys|volatile)-.*"}
             ) > 0.9
           )
           unless on (job, instance) vermilion_tier_state{job!=""}

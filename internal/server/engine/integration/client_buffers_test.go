@@ -218,7 +218,7 @@ func TestCapacityIsTheLimitWithoutMaxmemory(t *testing.T) {
 	servertest.Run(t, func(t *testing.T) {
 		const size, capacity = 1 << 20, 64 << 20
 		c := newFullCache(t, cacheValues["string"](size), 1)
-		c.Want("config set maxmemory 0", "OK")
+		c.Want("config set maxmemory 0 maxmemory-policy noeviction", "OK")
 		c.setCapacity(capacity)
 		c.add(c.number("implicit_maxmemory") / size / 2)
 		for ; c.keys < capacity/size; c.keys++ {
@@ -236,6 +236,23 @@ func TestCapacityIsTheLimitWithoutMaxmemory(t *testing.T) {
 		c.setCapacity(2 * capacity)
 		c.add(1)
 	})
+}
+
+func TestCacheWithoutMaxmemoryEvicts(t *testing.T) {
+	for _, policy := range []string{"allkeys-lru", "volatile-ttl"} {
+		t.Run(policy, func(t *testing.T) {
+			servertest.Run(t, func(t *testing.T) {
+				const size, capacity = 1 << 20, 64 << 20
+				c := newFullCache(t, append(cacheValues["string"](size), "ex", "9999"), 1, servertest.WithoutJournal)
+				c.Want("config set maxmemory 0 maxmemory-policy "+policy, "OK")
+				c.setCapacity(capacity)
+				c.add(capacity / size)
+				if used, limit := c.number("used_memory"), c.number("implicit_maxmemory"); used > limit+2*size {
+					t.Errorf("%d bytes are used, and the limit is %d", used, limit)
+				}
+			})
+		})
+	}
 }
 
 func TestStalledSnapshotStaysWithinTheCapacity(t *testing.T) {

@@ -215,7 +215,7 @@ func (st *slotStream) restoreCommand(w *keyspace.Worker, a *arena.Arena, e entry
 	}
 	payload := snapshot.Dump(a, e, rdb.WriteOptions{Compress: st.cfg.Rdbcompression})
 	argv := append(make([][]byte, 0, 7), restoreWord, e.Key(), num.AppendInt(nil, expireAt), payload, absttlWord)
-	switch policy := st.cfg.SelectedPolicy(); {
+	switch policy := st.cfg.EvictionPolicy(); {
 	case policy&config.EvictLFU != 0:
 		argv = append(argv, []byte("FREQ"), num.AppendInt(nil, int64(w.Frequency(e))))
 	case policy&config.EvictLRU != 0:
