@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"vermilion/internal/testutil/simnet"
 	"vermilion/test/world"
 	"vermilion/test/world/replicated"
 )
@@ -48,15 +49,15 @@ func TestPlannedFailoverOfALostMaster(t *testing.T) {
 		harm   func(set *replicated.Set)
 		config string
 	}{
-		"dead":    {harm: func(s *replicated.Set) { s.Servers[0].Kill() }},
+		"dead":    {harm: func(s *replicated.Set) { s.Servers[0].PowerOff() }},
 		"frozen":  {harm: func(s *replicated.Set) { s.Servers[0].Pause() }},
 		"replica": {harm: func(s *replicated.Set) { s.Servers[0].Must("REPLICAOF", s.Servers[0].IP(), "0") }},
 		"no majority": {harm: func(s *replicated.Set) {
-			s.Servers[0].Kill()
+			s.Servers[0].PowerOff()
 			s.Sentinels[1].Kill()
 			s.Sentinels[2].Kill()
 		}},
-		"short failover-timeout": {func(s *replicated.Set) { s.Servers[0].Kill() }, "sentinel failover-timeout main 15000"},
+		"short failover-timeout": {func(s *replicated.Set) { s.Servers[0].PowerOff() }, "sentinel failover-timeout main 15000"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			world.Run(t, func(t *testing.T, w *world.World) {
@@ -80,13 +81,56 @@ func TestPlannedFailoverOfALostMaster(t *testing.T) {
 	}
 }
 
+// A pod's stop hook asks for a failover just before the master gets SIGTERM, or just after.
+func TestPlannedFailoverOfAMasterThatHasExited(t *testing.T) {
+	t.Parallel()
+	for name, stopsFirst := range map[string]bool{"stop first": true, "failover first": false} {
+		t.Run(name, func(t *testing.T) {
+			world.Run(t, func(t *testing.T, w *world.World) {
+				set := replicated.Start(t, w, 2)
+				set.StartSentinels(3)
+				old := set.Servers[0]
+				old.Must("SET", "k", "v")
+				if stopsFirst {
+					old.Stop()
+				}
+				set.Sentinels[0].Must("SENTINEL", "FAILOVER", replicated.MasterName)
+				if !stopsFirst {
+					old.Stop()
+				}
+				stopped := time.Now()
+				set.AwaitFailover(old).Want("v", "GET", "k")
+				if took := time.Since(stopped); took > 5*time.Second {
+					t.Errorf("the failover has taken %v", took)
+				}
+			})
+		})
+	}
+}
+
+func TestRefusedConnectionsAloneEndNoWait(t *testing.T) {
+	t.Parallel()
+	world.Run(t, func(t *testing.T, w *world.World) {
+		set := replicated.Start(t, w, 1)
+		set.StartSentinels(3)
+		master, sentinel := set.Servers[0], set.Sentinels[0]
+		w.SetLink(sentinel, master, simnet.Link{Refused: true})
+		w.Reset(sentinel, master)
+		sentinel.Must("SENTINEL", "FAILOVER", replicated.MasterName)
+		time.Sleep(replicated.DownAfter / 2)
+		if now := set.MasterOf(sentinel); now != master {
+			t.Errorf("%s has replaced a master that still serves", now)
+		}
+	})
+}
+
 func TestWaitingFailoverYieldsToAnElectedOne(t *testing.T) {
 	t.Parallel()
 	world.Run(t, func(t *testing.T, w *world.World) {
 		set := replicated.Start(t, w, 2)
 		set.StartSentinels(3)
 		old, sentinel := set.Servers[0], set.Sentinels[0]
-		old.Kill()
+		old.PowerOff()
 		sentinel.Must("SENTINEL", "FAILOVER", replicated.MasterName)
 		time.Sleep(replicated.DownAfter - 2*time.Second)
 		sentinel.Must("SENTINEL", "is-master-down-by-addr", old.IP(), "6379", "100", strings.Repeat("a", 40))

@@ -21,7 +21,7 @@ import (
 // demotion.go. If this Sentinel fails, the others finish the failover; see hasSteppedDown.
 //
 // A silent master may only be stalled, and would acknowledge writes again after it has been replaced. So the failover
-// waits until it answers or is down.
+// waits until it answers, has exited or is down.
 
 // cancelTime is how long the two servers may take to report their roles after FAILOVER ABORT, in ms.
 const cancelTime = 1000
@@ -166,12 +166,12 @@ func (s *Sentinel) cancelSwitchover(m *master) {
 	}
 }
 
-// fallBackFromCoordinated turns a coordinated failover into an ordinary one once the master is down. If the other
-// Sentinels have noticed that first, it gives way to their failover.
+// fallBackFromCoordinated turns a coordinated failover into an ordinary one once the master is down or has exited. If
+// the other Sentinels have noticed that first, it gives way to their failover.
 func (s *Sentinel) fallBackFromCoordinated(m *master) {
 	f := &m.failover
 	isDown := m.objectivelyDown || (f.forced && m.down) // in a forced failover, no other Sentinel has to agree
-	if !isDown || (!m.awaitingMaster() && !m.awaitingSwitchover()) {
+	if (!m.awaitingMaster() && !m.awaitingSwitchover()) || (!isDown && !s.hasExited(m)) {
 		return
 	}
 	if m.vote.epoch > f.epoch {
@@ -185,6 +185,14 @@ func (s *Sentinel) fallBackFromCoordinated(m *master) {
 	} else {
 		s.selectAgain(m)
 	}
+}
+
+// hasExited reports whether the master's process is gone, so that it acknowledges nothing. A firewall can refuse
+// connections too, so the replicas must also have lost their links. Their offsets are then final.
+func (s *Sentinel) hasExited(m *master) bool {
+	return m.link.refused && !slices.ContainsFunc(m.replicas, func(r *instance) bool {
+		return r.role == replicaKind && r.report.linkUp && s.whyUnavailable(r) == ""
+	})
 }
 
 // disconnectClients is called for a server whose role has changed. It tells the server to rewrite its configuration

@@ -13,6 +13,7 @@ type link struct {
 	commands *Conn // nil if closed
 	hellos   *Conn // subscribed to the hello channel; masters and replicas only
 	broken   bool  // a required connection is missing
+	refused  bool  // an attempt to connect was refused, and nothing has arrived since
 
 	commandsSince, hellosSince int64 // when each connection was dialed
 
@@ -114,12 +115,21 @@ func (s *Sentinel) Closed(now int64, c *Conn) {
 	c.link, l.broken = nil, true
 }
 
+// Refused must be called instead of Closed if nothing listens at the connection's address.
+func (s *Sentinel) Refused(now int64, c *Conn) {
+	if c.link != nil {
+		c.link.refused = true
+	}
+	s.Closed(now, c)
+}
+
 // Reply must be called with each reply or pub/sub message that arrives on a connection.
 func (s *Sentinel) Reply(now int64, c *Conn, v resp.Value) {
 	s.setTime(now)
 	if c.link == nil {
 		return
 	}
+	c.link.refused = false
 	if len(c.replyCallbacks) == 0 {
 		s.receivePubSub(c.link, v)
 		return

@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"strconv"
+	"syscall"
 
 	"vermilion/internal/base/crash"
 	"vermilion/internal/base/num"
@@ -50,6 +51,10 @@ func (s *Sentinel) Dial(c *sentinel.Conn, ip string, port int) {
 		}
 		if ctx.Err() == nil {
 			s.log.Debugf("Can't connect to %s: %v", addr, err)
+		}
+		if errors.Is(err, syscall.ECONNREFUSED) {
+			s.srv.Post(func() { s.state.Refused(now(), c) })
+			return
 		}
 		s.srv.Post(k.Closed)
 	}()
