@@ -58,7 +58,7 @@ func TestServiceResumesWithoutFailover(t *testing.T) {
 
 		// Sentinels must see the master return well before it takes writes, or a late failover would discard them.
 		time.Sleep(500 * time.Millisecond)
-		oracle.Want(t, master, "PONG", "PING")
+		oracle.WantError(t, master, "MASTERDOWN", "PING")
 		oracle.WantError(t, master, "MASTERDOWN", "SET", "k", "v")
 		time.Sleep(replication.FailoverTime - time.Since(started) - time.Millisecond)
 		wantInfo(t, master, "repl_rollback_state", "yielding")

@@ -44,7 +44,7 @@ func TestNewReplicaRefusesReads(t *testing.T) {
 				if reply, err := c.Do("GET", "k"); err != nil || !strings.HasPrefix(string(reply.Text), "LOADING") {
 					t.Errorf("a client that declines redirections gets %s, %v", reply, err)
 				}
-				oracle.Want(t, replica, "PONG", "PING")
+				oracle.WantError(t, replica, "LOADING", "PING")
 				replica.Must("DBSIZE")
 
 				replica.AwaitInfo("master_link_status", "up")

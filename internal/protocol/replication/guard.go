@@ -53,8 +53,8 @@ func (s GuardState) String() string { return [...]string{"settled", "checking", 
 const (
 	// CheckTime is how long the master waits for its replicas, which try to connect once a second.
 	CheckTime = 5 * time.Second
-	// PingRefusalTime is when a master that yields answers PING again. Each Sentinel notices that within a second, and
-	// begins no failover afterwards.
+	// PingRefusalTime is when a master that yields stops sending PingRefusal. Each Sentinel notices that within a
+	// second, and begins no failover afterwards.
 	PingRefusalTime = 6 * time.Second
 	// FailoverTime is when the master stops waiting for a failover, provided that the replicas with later writes are
 	// still calling. By then, a failover that began at the last moment has promoted its replica. If the master took
@@ -70,6 +70,9 @@ const (
 const (
 	// PingRefusal has a code that no Sentinel accepts as a sign of life.
 	PingRefusal = "ROLLBACK This master has restarted with less data than a replica, and waits to be replaced."
+	// YieldRefusal is for commands, and for PING once no failover may begin. After its code, client libraries retry or
+	// look for another master, and Sentinels take the master to be alive.
+	YieldRefusal = "MASTERDOWN This master has restarted with less data than a replica, and waits to be replaced."
 
 	RefusalChecking = "NOMASTERLINK Can't SYNC before the other replicas have called after a restart"
 	RefusalAhead    = "NOMASTERLINK Can't SYNC, because this replica has writes that the master has lost"

@@ -112,7 +112,7 @@ func (h *Handshake) Reply(line string) (send [][]string, o Outcome, err error) {
 	switch h.step {
 	case stepPing:
 		// A master that yields tells each replica, in the reply to PSYNC, whether it may take over.
-		if !strings.HasPrefix(line, "+") && !isAuthError(line) && line != "-"+PingRefusal {
+		if !strings.HasPrefix(line, "+") && !isAuthError(line) && line != "-"+PingRefusal && line != "-"+YieldRefusal {
 			h.Logf(logfile.Warning, "Error reply to PING from master: '%s'", line)
 			return nil, o, ErrHandshake
 		}

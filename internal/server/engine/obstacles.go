@@ -91,6 +91,8 @@ func (s *Session) refusalFor(row *cmdtable.Row, obstacle Obstacles) string {
 		return s.refuseIfReadOnly(row)
 	case obstacle == StaleReplica:
 		return s.refuseIfStale(row)
+	case obstacle == NewReplica && row == pingRow: // load balancers go by it, and Sentinel takes it for a sign of life
+		return ErrLoading
 	case obstacle == NewReplica && s.hasFlag(row, cmdtable.ReadOnly) && !runsScript(row) && row != dbsizeRow:
 		return ErrLoading // a script gets it for its own reads, and DBSIZE is how people watch a synchronization
 	case obstacle == loadingData:
@@ -99,6 +101,26 @@ func (s *Session) refusalFor(row *cmdtable.Row, obstacle Obstacles) string {
 		return hooks.Scripts.BusyError()
 	}
 	return ""
+}
+
+// WhyNoReads returns why the server refuses all reads, or "". In a Raft group, only loading counts. The caller must be
+// inside the gate.
+func (e *Engine) WhyNoReads() string {
+	switch {
+	case e.Loading():
+		return "loading the dataset in memory"
+	case e.Conditions.Any(Yielding):
+		return "waiting for a replica with later writes to take over"
+	case e.Conditions.Any(AwaitsFirstSync) || e.refusesStaleData():
+		return "waiting for the master's data"
+	}
+	return ""
+}
+
+// refusesStaleData reports whether the server is a replica that must not serve its data until its link is up.
+func (e *Engine) refusesStaleData() bool {
+	return e.IsReplica() && !e.InGroup() && e.Conditions.Any(MasterLinkDown) &&
+		(!e.Cfg.ReplicaServeStaleData || e.Conditions.Any(DataDiscarded))
 }
 
 // refuseIfReadOnly returns the error for a write on a read-only replica, or "". A writable replica records that the
@@ -118,13 +140,10 @@ func (s *Session) refuseIfReadOnly(row *cmdtable.Row) string {
 // refuseIfStale returns the MASTERDOWN error if this replica may not serve the command from stale data, or "".
 func (s *Session) refuseIfStale(row *cmdtable.Row) string {
 	e := s.Loop.Engine
-	discarded := e.Conditions.Any(DataDiscarded)
 	switch {
-	case !e.IsReplica() || e.InGroup() || (e.Cfg.ReplicaServeStaleData && !discarded):
+	case !e.refusesStaleData() || !s.lacksFlag(row, cmdtable.Stale):
 		return ""
-	case !e.Conditions.Any(MasterLinkDown) || !s.lacksFlag(row, cmdtable.Stale):
-		return ""
-	case discarded:
+	case e.Conditions.Any(DataDiscarded):
 		return ErrDataDiscarded
 	}
 	return "MASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'."

@@ -5,9 +5,6 @@ import (
 	"vermilion/internal/protocol/replication"
 )
 
-// errYielding has a code after which client libraries retry, or look for another master.
-const errYielding = "MASTERDOWN This master has restarted with less data than a replica, and waits to be replaced."
-
 var (
 	publishRow  = cmdtable.Lookup([]byte("publish"))
 	spublishRow = cmdtable.Lookup([]byte("spublish"))
@@ -29,8 +26,8 @@ func (s *Session) refuseWhileYielding(row *cmdtable.Row) string {
 	switch {
 	case row == pingRow && s.Loop.Engine.Conditions.Any(RefusesPing):
 		return replication.PingRefusal
-	case s.usesDataset(row):
-		return errYielding
+	case row == pingRow || s.usesDataset(row):
+		return replication.YieldRefusal
 	}
 	return ""
 }

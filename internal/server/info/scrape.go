@@ -128,12 +128,13 @@ func (o *Observer) page(path string) (status int, body []byte) {
 		}
 		return ok, f.text()
 	case "/healthz": // takes the gate in shared mode, so that a stuck server fails the check
-		err := o.engine.WithGate(func(*keyspace.Worker) {})
+		var obstacle string
+		err := o.engine.WithGate(func(*keyspace.Worker) { obstacle = o.engine.WhyNoReads() })
 		switch {
 		case err != nil:
 			return unavailable, []byte(err.Error() + "\n")
-		case o.engine.Loading():
-			return unavailable, []byte("loading the dataset in memory\n")
+		case obstacle != "":
+			return unavailable, []byte(obstacle + "\n")
 		}
 		return ok, []byte("ok\n")
 	case "/ready", "/leader": // do not take the gate, because a slow command is no reason to look for another node

@@ -61,11 +61,21 @@ func (s *Endpoint) DialData(host string) (*remote.Conn, error) {
 func checkReadable(c *remote.Conn) error {
 	for _, command := range []string{"PING", "DBSIZE"} {
 		_, err := c.Do(command)
-		if reply, ok := errors.AsType[remote.ReplyError](err); !ok || !reply.HasCode(cannotSave, "NOPERM", "ERR") {
+		reply, ok := errors.AsType[remote.ReplyError](err)
+		if ok && reply.HasCode("LOADING") && !isLoading(c) {
+			return nil // it is a new replica, for which the caller has a better error
+		}
+		if !ok || !reply.HasCode(cannotSave, "NOPERM", "ERR") {
 			return err
 		}
 	}
 	return nil
+}
+
+// isLoading reports whether a server may be loading its data.
+func isLoading(c *remote.Conn) bool {
+	info, err := c.Info("persistence")
+	return err != nil || info["loading"] != "0"
 }
 
 // cannotSave is the code with which a server answers PING while its disk fails. Its data is complete, and in need of a

@@ -18,6 +18,8 @@ func (m *Node) CheckReady() error {
 		return errors.New("this node is loading its data")
 	case e.Conditions.Any(engine.AwaitsReplicas | engine.Yielding):
 		return errors.New("this master has restarted, and a replica may have newer data")
+	case e.Conditions.Any(engine.AwaitsFirstSync | engine.DataDiscarded):
+		return errors.New("this replica does not have its master's data yet")
 	case m.state.Down():
 		return errors.New("the cluster is down")
 	case !m.state.Ready():
