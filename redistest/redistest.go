@@ -107,7 +107,6 @@ const defaults = `
 bind 127.0.0.1
 port %d
 save ""
-repl-diskless-sync-delay 0
 `
 
 // startOnFreePort starts the server on a free port. It retries if another process takes the port first.

@@ -122,7 +122,15 @@ func (o *oracle) get(patterns ...string) map[string]string {
 	for pair := range slices.Chunk(reply.Elems, 2) {
 		m[pair[0].Text] = pair[1].Text
 	}
-	return m
+	return withoutOwnDefault(m)
+}
+
+// withoutOwnDefault removes from a listing the one parameter whose default is deliberately not that of Redis.
+func withoutOwnDefault(listing map[string]string) map[string]string {
+	if len(listing) > 1 {
+		delete(listing, "repl-diskless-sync-delay")
+	}
+	return listing
 }
 
 // set runs CONFIG SET with alternating names and values.
@@ -171,7 +179,7 @@ func getMap(c *Config, patterns ...string) map[string]string {
 	for _, p := range c.Get(patterns...) {
 		m[p.Name] = p.Value
 	}
-	return m
+	return withoutOwnDefault(m)
 }
 
 func setText(c *Config, namesAndValues ...string) string {

@@ -29,8 +29,8 @@ func TestDefaultsOracle(t *testing.T) {
 			}
 		}
 	}
-	if len(want) != 203 || len(hidden) != 9 {
-		t.Errorf("%d visible and %d hidden parameters, want 203 and 9", len(want), len(hidden))
+	if len(want) != 202 || len(hidden) != 9 {
+		t.Errorf("%d visible and %d hidden parameters, want 202 and 9", len(want), len(hidden))
 	}
 }
 

@@ -20,7 +20,7 @@ func (c *Config) replicationParams() []*Param {
 		enum("propagation-error-behavior", 0,
 			&c.PropagationErrorBehavior, propagationErrorNames, PropagationIgnore),
 		yesNo("repl-diskless-sync", Debug, &c.ReplDisklessSync, true),
-		integer("repl-diskless-sync-delay", 0, &c.ReplDisklessSyncDelay, 0, math.MaxInt32, 5),
+		integer("repl-diskless-sync-delay", 0, &c.ReplDisklessSyncDelay, 0, math.MaxInt32, 0),
 		integer("repl-diskless-sync-max-replicas", 0, &c.ReplDisklessSyncMaxReplicas, 0, math.MaxInt32, 0),
 		enum("repl-diskless-load", Debug|DenyLoading,
 			&c.ReplDisklessLoad, disklessLoadNames, DisklessLoadDisabled),

@@ -31,7 +31,7 @@ func TestNewReplicaRefusesReads(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, func(t *testing.T, w *world.World) {
-				master := startServer(w, "master")
+				master := startServer(w, "master", "repl-diskless-sync-delay 5")
 				master.Must("SET", "k", "value")
 				replica := attach(t, w, master)
 				time.Sleep(time.Second) // less than repl-diskless-sync-delay
@@ -98,5 +98,15 @@ func TestPromotedNewReplicaServesReads(t *testing.T) {
 		n.Must("REPLICAOF", n.IP(), "0")
 		n.Must("REPLICAOF", "NO", "ONE")
 		oracle.Want(t, n, "own", "GET", "k")
+	})
+}
+
+func TestFirstReplicaDoesNotWait(t *testing.T) {
+	play(t, func(_ *testing.T, w *world.World) {
+		master := startServer(w, "master")
+		master.Must("SET", "k", "value")
+		replica := startServer(w, "replica", replicated.ReplicaOf(master))
+		time.Sleep(time.Second)
+		replica.Want("value", "GET", "k")
 	})
 }

@@ -78,7 +78,7 @@ func TestCopyIsNotReplacedByOneThatLacksItsWrites(t *testing.T) {
 
 func TestReplicaWithoutDataIsNoCandidate(t *testing.T) {
 	play(t, func(t *testing.T, w *world.World) {
-		master := startServer(w, "master")
+		master := startServer(w, "master", "repl-diskless-sync-delay 5")
 		replica := startServer(w, "replica", replicated.ReplicaOf(master))
 		time.Sleep(time.Second) // the master waits for repl-diskless-sync-delay
 		wantInfo(t, replica, "slave_priority", "0")
