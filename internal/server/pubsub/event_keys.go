@@ -2,9 +2,11 @@ package pubsub
 
 import (
 	"bytes"
+	"strings"
 
 	"vermilion/internal/acl"
 	"vermilion/internal/base/num"
+	"vermilion/internal/server/engine/channels"
 )
 
 // eventKey is the key that a message names, if it is a keyspace notification.
@@ -56,4 +58,29 @@ func cutName(text []byte) (name []byte, ok bool) {
 // isHiddenFrom reports whether the message would tell a user the name of a foreign key. The gate must be held.
 func (k eventKey) isHiddenFrom(u *acl.User) bool {
 	return k.isNamed && u != nil && !u.SeesKey(k.db, k.name)
+}
+
+// neverDelivers reports whether a subscription is only for notifications about keys that are hidden from a user.
+func neverDelivers(u *acl.User, kind channels.Kind, name []byte) bool {
+	if u == nil || kind == channels.ShardChannel || !bytes.HasPrefix(name, []byte("__")) {
+		return false
+	}
+	literal, goesOn := string(name), false
+	if kind == channels.Pattern {
+		literal, goesOn = acl.LiteralPrefix(literal)
+	}
+	if key := keyOfEvent(name, nil); key.isNamed && !goesOn {
+		return key.isHiddenFrom(u)
+	}
+	head, tail, hasHead := strings.Cut(literal, "__:")
+	if !hasHead { // as in __key*__:*
+		isEvent := strings.HasPrefix(head, "__key") || strings.HasPrefix(head, "__subkey")
+		return goesOn && isEvent && !u.MaySeePrefix(acl.AnyDatabase, "")
+	}
+	// This text is well-formed for every kind of notification.
+	sample := keyOfEvent([]byte(head+"__:e|k"), []byte("1:k"))
+	if !strings.Contains(head, "keyspace@") { // the channel does not continue with the key
+		tail = ""
+	}
+	return sample.isNamed && !u.MaySeePrefix(sample.db, tail)
 }

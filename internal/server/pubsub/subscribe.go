@@ -219,6 +219,13 @@ func (b *Broker) subscribeCommand(s *engine.Session, c *command.Ctx, kind channe
 		c.Error("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
 		return
 	}
+	for _, name := range c.Args[1:] {
+		if neverDelivers(c.User, kind, name) {
+			s.LogDenial(c, acl.DeniedChannel, string(name), c.User.Name)
+			c.Error("NOPERM No permissions to access any key that this channel reports on")
+			return
+		}
+	}
 	sub := b.AsSubscriber(s)
 	for _, name := range c.Args[1:] {
 		sub.subscribe(kind, name)

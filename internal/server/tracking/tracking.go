@@ -182,6 +182,9 @@ func (k *Tracking) clientTracking(s *engine.Session, c *command.Ctx) {
 			c.Error(text)
 			return
 		}
+		if m.refusesPrefixes(s, c) {
+			return
+		}
 		k.asTracker(s).start(m)
 	case c.Is(2, "off"):
 		StopTracking(s)
