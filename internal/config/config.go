@@ -377,6 +377,7 @@ type Config struct {
 	ReplPingReplicaPeriod      int                // seconds between a master's pings
 	ReplBacklogSize            int64              // bytes of the backlog
 	ReplBacklogTtl             int                // seconds the backlog is kept without replicas; 0 for no limit
+	ReplHoldWrites             bool               // a master that may have been replaced holds its writes
 	ReplRollbackProtection     RollbackProtection // a master that has crashed does not overwrite its replicas
 	MinReplicasToWrite         int                // replicas within MinReplicasMaxLag required to accept writes
 	MinReplicasMaxLag          int                // maximum lag in seconds for a replica to be counted; 0 for no limit

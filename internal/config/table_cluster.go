@@ -37,6 +37,7 @@ func (c *Config) replicationParams() []*Param {
 			alias("repl-ping-slave-period"),
 		memorySize("repl-backlog-size", 0, &c.ReplBacklogSize, 1, math.MaxInt64, 1024*1024).valkeyDefault("10485760"),
 		integer("repl-backlog-ttl", 0, &c.ReplBacklogTtl, 0, math.MaxInt64, 3600),
+		yesNo("repl-hold-writes", Extra, &c.ReplHoldWrites, true),
 		enum("repl-rollback-protection", Extra,
 			&c.ReplRollbackProtection, rollbackProtectionNames, RollbackProtectionYes),
 		integer("min-replicas-to-write", 0, &c.MinReplicasToWrite, 0, math.MaxInt32, 0).alias("min-slaves-to-write"),

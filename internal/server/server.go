@@ -93,6 +93,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 	cachedb.Watch(e)
 	s.masterRole = master.New(e, s.persist)
 	s.masterRole.HasSentinels = s.broker.HasSentinels
+	s.broker.OnHello = s.masterRole.Hold.Hello
 	s.replicaRole = replica.New(e, s.persist, s.masterRole)
 	s.membership = clusternode.New(e, s.broker, s.scripts, s.persist, s.masterRole, s.replicaRole)
 	s.slotMigration = slotmigration.New(e, s.scripts)

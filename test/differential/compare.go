@@ -160,7 +160,7 @@ func names(r oracle.Reply) []string {
 var extraInfoFields = strings.Fields(`
 	vermilion_version event_loops_active connected_backups repl_move_notes
 	journal_enabled journal_active journal_last_write_status journal_current_size
-	repl_rollback_state repl_kept_copies repl_kept_copies_bytes
+	repl_write_hold repl_rollback_state repl_kept_copies repl_kept_copies_bytes
 	compressed_values compressed_values_plain_bytes compressed_values_bytes compression_saved_bytes
 	compression_dictionaries compression_dictionary_bytes
 	total_compressions total_decompressions compression_cpu_milliseconds decompression_cpu_milliseconds

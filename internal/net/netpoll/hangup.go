@@ -2,8 +2,10 @@ package netpoll
 
 import (
 	"cmp"
+	"errors"
 	"math"
 	"net"
+	"syscall"
 	"time"
 
 	"vermilion/internal/base/network"
@@ -66,6 +68,12 @@ func DescribeHangup(nc net.Conn) Hangup {
 		return hangupOf(state)
 	}
 	return describeKernelHangup(nc)
+}
+
+// IsUnreachable reports whether a connection has ended with err because the peer could not be reached.
+func IsUnreachable(err error) bool {
+	return errors.Is(err, syscall.ETIMEDOUT) || errors.Is(err, syscall.EHOSTUNREACH) ||
+		errors.Is(err, syscall.ENETUNREACH)
 }
 
 // A Relayed connection leads to a client of another server, which reports the client's hangup apart from its input.

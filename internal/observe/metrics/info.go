@@ -169,6 +169,9 @@ func (r *infoParser) addInstanceInfo() {
 		labels[4] = "read_only"
 		r.Add("redis_slave_info", Gauge, "1", labels...)
 	}
+	if reason := r.fields["repl_write_hold"]; reason != "" {
+		r.Add("vermilion_repl_write_hold", Gauge, "1", "reason", reason)
+	}
 	if state := r.fields["repl_rollback_state"]; state != "" {
 		r.Add("vermilion_repl_rollback_state", Gauge, "1", "state", state)
 	}

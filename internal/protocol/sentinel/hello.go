@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -56,6 +57,22 @@ func parseHello(text string) (h hello, ok bool) {
 		return r <= ' ' || r == '"' || !unicode.IsPrint(r)
 	})
 	return h, errs == [4]error{} && len(h.id) == idLength && !hasInvalidChar
+}
+
+// An Announcement is what a monitored server can learn from a hello.
+type Announcement struct {
+	ID, Sender   string // the Sentinel, and its host:port
+	Name, Master string // the master's name, and its host:port
+	Epoch        uint64 // of that configuration
+}
+
+// ParseAnnouncement parses a hello.
+func ParseAnnouncement(text string) (a Announcement, ok bool) {
+	h, ok := parseHello(text)
+	return Announcement{
+		ID: h.id, Sender: net.JoinHostPort(h.host, strconv.Itoa(h.port)),
+		Name: h.master, Master: net.JoinHostPort(h.masterHost, strconv.Itoa(h.masterPort)), Epoch: h.configEpoch,
+	}, ok
 }
 
 // sendHello publishes a hello on an instance.

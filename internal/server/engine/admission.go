@@ -42,6 +42,7 @@ const (
 	AwaitsReplicas       // this master has restarted, and commands wait until it knows whether it has lost data
 	Yielding             // this master has lost data in a restart, and refuses commands so that a replica takes over
 	RefusesPing          // it also refuses PING, so that Sentinels begin a failover
+	MayBeReplaced        // this master holds its writes; see package writehold
 
 	// The remaining conditions occur only in a Raft group; see group.go.
 
@@ -72,7 +73,7 @@ func (c *conditions) Any(mask condition) bool { return c.word.Load()&uint32(mask
 // on the periodic tick of their event loop, so the loops do not lower their tick rate while any of these conditions
 // holds.
 const postponingConditions = DataDiscarded | IsLoading | ScriptBusy | IsPaused | pausesSlots | IsCopying | LogFull |
-	leaseLapsed | AwaitsReplicas
+	leaseLapsed | AwaitsReplicas | MayBeReplaced
 
 // refuse runs the admission checks, in the same order as processCommand in Redis. It returns the error reply if the
 // command is refused, and "" otherwise.

@@ -51,8 +51,7 @@ func (s *Session) execute(c *command.Ctx, p *ParsedCommand) {
 			s.reject(c, row, text)
 		} else if s.IsClosed() { // the client was evicted to free memory
 			return
-		} else if l.Engine.Conditions.Any(IsPaused|pausesSlots|ScriptBusy) && s.mustWait(effective) {
-			s.Wait(forState)
+		} else if l.Engine.Conditions.Any(pausingConditions) && s.awaitsPause(effective) {
 			return
 		} else if row.Flags&cmdtable.MayPostpone != 0 && l.Engine.Hooks.MustPostpone(row, c.Args) {
 			s.waitForState()
@@ -414,14 +413,12 @@ func (s *Session) closeGate(c *command.Ctx, row *cmdtable.Row) string {
 	} else if text != "" {
 		return text
 	}
-	if e.Conditions.Any(IsPaused | pausesSlots) {
+	if e.Conditions.Any(pausingConditions) {
 		effective := row
 		if runsScript(row) {
 			effective = e.Hooks.Scripts.EffectiveRow(s.Loop, row, c.Args)
 		}
-		if s.mustWait(effective) {
-			s.Wait(forState)
-		}
+		s.awaitsPause(effective)
 	}
 	return ""
 }

@@ -261,6 +261,9 @@ func (e *Engine) Closed(c *netpoll.Conn, err error) {
 	l.Enter()
 	sess.unwatch(l.Worker)
 	sess.stopWaiting()
+	if !sess.IsClosed() {
+		sess.hungUp = !netpoll.IsUnreachable(err)
+	}
 	l.detach(sess)
 	l.Leave()
 	if sess.ScriptSuspended {

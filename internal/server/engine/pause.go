@@ -162,6 +162,23 @@ func (l *Loop) expirePause() {
 	l.Worker.OpenGate()
 }
 
+// pausingConditions are those under which awaitsPause may return true.
+const pausingConditions = IsPaused | pausesSlots | ScriptBusy | MayBeReplaced
+
+// awaitsPause postpones a command that must wait for the end of a pause or a hold, and reports whether it has. A hold
+// lets PUBLISH pass, because the hellos of Sentinels end it.
+func (s *Session) awaitsPause(row *cmdtable.Row) bool {
+	switch {
+	case s.mustWait(row):
+		s.Wait(forState)
+	case s.Loop.Engine.Conditions.Any(MayBeReplaced) && s.mayAddData(row) && !s.isReplicationSource():
+		s.Wait(forRole)
+	default:
+		return false
+	}
+	return true
+}
+
 // mustWait reports whether a command has to be postponed because of a pause or a script debugging session. Inside
 // MULTI, such a command has to wait even though it would only be queued.
 func (s *Session) mustWait(row *cmdtable.Row) bool {

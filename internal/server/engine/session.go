@@ -61,6 +61,7 @@ type Session struct {
 
 	closed       atomic.Bool // see IsClosed
 	waiting      waitReason  // see Wait
+	hungUp       bool        // see HasHungUp
 	monitoring   bool        // MONITOR
 	noEvict      bool        // CLIENT NO-EVICT
 	noTouch      bool        // CLIENT NO-TOUCH
@@ -132,6 +133,10 @@ type bufferSizes struct {
 
 // IsClosed reports whether the session has been removed from the list of clients. Any goroutine may call it.
 func (s *Session) IsClosed() bool { return s.closed.Load() }
+
+// HasHungUp reports whether the client has ended the connection, and not the server or a timeout. Any goroutine may
+// call it once IsClosed is true.
+func (s *Session) HasHungUp() bool { return s.hungUp }
 
 // IsMonitor reports whether the client has sent MONITOR.
 func (s *Session) IsMonitor() bool { return s.monitoring }

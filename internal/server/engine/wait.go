@@ -14,6 +14,7 @@ const (
 	notWaiting waitReason = iota
 	forState              // a pause, a slow script, loading, an election, or an index that is being built
 	forLog                // the leader of a Raft group waits for its log, its lease or an index
+	forRole               // the master may have been replaced
 	forShare              // its user has used up max-cpu-percent
 	forCopy               // a large COPY runs in the background
 	forWork               // its task runs in the background, or background work has to catch up with its writes
@@ -53,6 +54,7 @@ var waits = [...]struct {
 }{
 	forState:  {byRetry, netpoll.LeaveInput, drop, drop},
 	forLog:    {byRetry, netpoll.LeaveInput, unless, unless},
+	forRole:   {byRetry, netpoll.LeaveInput, unless, unless},
 	forShare:  {byRetry, netpoll.EnoughInput, run, unless},
 	forCopy:   {byRetry, netpoll.LeaveInput, run, unless},
 	forWork:   {bySignal, netpoll.LeaveInput, run, unless},

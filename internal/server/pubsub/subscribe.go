@@ -64,6 +64,9 @@ type Broker struct {
 	// ForwardToCluster sends a message to the other cluster nodes. It may be nil.
 	ForwardToCluster func(publisher *engine.Session, kind channels.Kind, channel, payload []byte)
 
+	// OnHello receives the messages of Sentinels. It must be set before the server starts.
+	OnHello func(publisher *engine.Session, text []byte)
+
 	// MayWatch reports whether a user may receive the events of a live query (FT.WATCH). It is called with the gate
 	// held exclusively.
 	MayWatch func(u *acl.User, watch string) bool
@@ -168,10 +171,13 @@ func (b *Broker) topicsOf(l *engine.Loop) *topics { return b.topics[l.Index] }
 // publishCommand implements PUBLISH and SPUBLISH. Outside cluster mode, the command is also propagated to replicas. In
 // a cluster that is unnecessary, because replicas get the message over the cluster bus.
 func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels.Kind) {
-	if string(c.Args[1]) == replication.SentinelChannel && !mayChangeMaster(c) {
-		c.Error("NOPERM Publishing to '" + replication.SentinelChannel +
-			"' requires permission to run the 'slaveof' command")
-		return
+	if string(c.Args[1]) == replication.SentinelChannel {
+		if !mayChangeMaster(c) {
+			c.Error("NOPERM Publishing to '" + replication.SentinelChannel +
+				"' requires permission to run the 'slaveof' command")
+			return
+		}
+		b.OnHello(s, c.Args[2])
 	}
 	c.Int(b.Publish(s.Loop, kind, c.Args[1], c.Args[2]))
 	if b.ForwardToCluster != nil {

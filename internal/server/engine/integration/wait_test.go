@@ -21,6 +21,7 @@ var hangupRules = []struct {
 }{
 	{"state", netpoll.Drop, netpoll.Drop},
 	{"log", netpoll.RunUnlessAbandoned, netpoll.RunUnlessAbandoned},
+	{"role", netpoll.RunUnlessAbandoned, netpoll.RunUnlessAbandoned},
 	{"share", netpoll.Run, netpoll.RunUnlessAbandoned},
 	{"copy", netpoll.Run, netpoll.RunUnlessAbandoned},
 	{"work", netpoll.Run, netpoll.RunUnlessAbandoned},

@@ -172,6 +172,7 @@ func (ms *Membership) OpenCluster() error {
 	ms.broker.ForwardToCluster = ms.publishToCluster
 	ms.engine.Hooks.ClusterSecret = m.secret
 	ms.masterRole.NodeID = m.id
+	ms.masterRole.Hold.ClusterVoters = m.voters
 	ms.replicaRole.NodeIDs = m.replicationIDs
 	return nil
 }

@@ -104,6 +104,7 @@ func (m *Master) InfoStream(i *infotext.Writer) {
 	if m.cfg.ReplRollbackProtection != config.RollbackProtectionNo {
 		state = m.guard.State().String()
 	}
+	i.Word("repl_write_hold", m.Hold.Reason().String())
 	i.Word("repl_rollback_state", state)
 	if lineage := m.changes.Lineage(); lineage.Known() {
 		i.Word("repl_lineage", lineage.String())

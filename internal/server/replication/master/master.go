@@ -18,6 +18,7 @@ import (
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/engine/changelog"
 	"vermilion/internal/server/persistence"
+	"vermilion/internal/server/writehold"
 )
 
 // Master is the subsystem that serves this server's replicas. Unless noted otherwise, reading a field requires holding
@@ -35,6 +36,8 @@ type Master struct {
 
 	// HasSentinels reports whether a Sentinel monitors this server. It must be set before the server starts.
 	HasSentinels func() bool
+
+	Hold *writehold.Hold
 
 	guard        replication.Guard
 	guardedSince time.Time
@@ -93,6 +96,7 @@ func New(e *engine.Engine, persist *persistence.Persistence) *Master {
 	for _, l := range e.Loops {
 		m.loops = append(m.loops, &replicaLoop{Loop: l, master: m})
 	}
+	m.Hold = writehold.New(e, m.probeReplicas)
 	m.NoReplicasSince.Store(e.Lifecycle.Started.Unix())
 	m.CountGoodReplicas()
 	persist.OnSaved = m.sendFiles
@@ -176,6 +180,8 @@ type Replica struct {
 	confirmOffset atomic.Int64 // offset that the replica must acknowledge to count as good, or 0; see confirmed
 	ackedAt       atomic.Int64 // Unix time in seconds of the last acknowledgment or of coming online; 0 if not online
 
+	link *writehold.Link // nil unless isServer
+
 	progress backupProgress // used only for a backup
 
 	lastPendingBytes int   // size of the pending output at the last call to stuck, in bytes
@@ -240,6 +246,9 @@ func (r *Replica) register(state replicaState) {
 	l := m.loopState(r.Loop)
 	r.State = state
 	r.isServer = r.announcesServer()
+	if r.isServer {
+		r.link = m.Hold.AddReplica(r.Session, r.Label(), r.addressAt(r.Conn.Remote.Addr().Unmap().String()))
+	}
 	r.Class = config.ClientReplica
 	r.UpdateAccount()
 	r.progress.current.at = time.Now()
@@ -354,8 +363,9 @@ func (r *Replica) Host() string {
 }
 
 // Label returns the replica's host and listening port, for log messages.
-func (r *Replica) Label() string {
-	host := r.Host()
+func (r *Replica) Label() string { return r.addressAt(r.Host()) }
+
+func (r *Replica) addressAt(host string) string {
 	if r.Port == 0 {
 		return host + ":<unknown-replica-port>"
 	}

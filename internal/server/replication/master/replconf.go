@@ -172,6 +172,9 @@ func (r *Replica) acknowledge(value []byte) {
 		return
 	}
 	r.Acked.Store(max(r.Acked.Load(), offset, 0))
+	if r.link != nil {
+		r.link.Acknowledge(offset)
+	}
 	if r.isBackup {
 		r.progress.note(timedOffset{time.Now(), r.master.changes.Committed()}, r.Acked.Load())
 	}

@@ -1,6 +1,7 @@
 package master
 
 import (
+	"math"
 	"time"
 
 	"vermilion/internal/keyspace"
@@ -19,10 +20,7 @@ func (m *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
 	if !m.needsReplicas() || m.tooFewReplicas() || m.engine.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {
 		return
 	}
-	m.changes.Replicate(-1, []byte("PING"))
-	end := m.changes.Stream.State().Offset
-	m.RequestAcks()
-	m.notifyLoops(nil)
+	end := m.probeReplicas()
 	m.Each(func(r *Replica) {
 		if r.State == Online && !r.legacySync {
 			r.confirmOffset.Store(end)
@@ -30,6 +28,19 @@ func (m *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
 	})
 	m.stallCheckDeadline.Store(int64(time.Since(m.engine.Lifecycle.Started) + stallCheckTimeout))
 	m.engine.PauseClients(engine.PausedByReplicas, engine.PauseWrite, w.Now, engine.NoDeadline)
+}
+
+// probeReplicas asks the replicas for an acknowledgment, and returns an offset that only a new one can reach. The gate
+// must be held exclusively.
+func (m *Master) probeReplicas() (offset int64) {
+	if m.engine.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused { // a replica waits for the current offset
+		return math.MaxInt64
+	}
+	m.changes.Replicate(-1, []byte("PING"))
+	offset = m.changes.Stream.State().Offset
+	m.RequestAcks()
+	m.notifyLoops(nil)
+	return offset
 }
 
 // finishStallCheck ends the write pause that afterStall began, as soon as one of these conditions holds: enough

@@ -46,6 +46,7 @@ func (rp *Replicator) replicaof(s *engine.Session, c *command.Ctx) {
 			promote(c.W)
 			rp.log.Noticef("MASTER MODE enabled (user request from '%s')", s.InfoForLog())
 		}
+		rp.replicas.Hold.Reset()
 		c.OK()
 		return
 	}
