@@ -2,7 +2,6 @@
 // earlier version has stored.
 //
 // A directory in testdata is named after a commit, and holds fixtures that this commit or an earlier one has written.
-// One that comes with a new format is named after that.
 // They are zip archives, because a Raft log is mostly preallocated zeros. The scripts of the directory, data.txt,
 // settings.txt and cache.txt, say what the fixtures hold:
 //
