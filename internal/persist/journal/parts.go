@@ -98,3 +98,8 @@ func (f Files) Remove(from, to int64) error {
 	}
 	return err
 }
+
+// IsRing reports whether a path has the name of a ring.
+func IsRing(path string) bool {
+	return strings.Contains(filepath.Base(path), ".journal.") && strings.HasSuffix(path, ringSuffix)
+}

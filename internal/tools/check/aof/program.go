@@ -13,6 +13,7 @@ import (
 	"vermilion/internal/base/logfile"
 	"vermilion/internal/base/version"
 	persist "vermilion/internal/persist/aof"
+	"vermilion/internal/persist/journal"
 	"vermilion/internal/tools/progress"
 )
 
@@ -83,6 +84,9 @@ func (c *checker) run() error {
 	name, err := c.parseArgs()
 	if err != nil {
 		return err
+	}
+	if journal.IsRing(name) { // --fix would cut off acknowledged writes
+		return fatalf("%s is the ring of a journal, which only the server can read. Its next start empties it.\n", name)
 	}
 	manifest, err := isManifest(name)
 	if err != nil {
