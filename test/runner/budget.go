@@ -30,6 +30,8 @@ var gateBudgets = &budgets{
 		"test/cluster":                       45 * time.Second,
 		"internal/server/persistence/integration": 45 * time.Second,
 		"internal/server/ft":                      40 * time.Second,
+		"test/journal":                            45 * time.Second,
+		"test/directory":                          30 * time.Second,
 		"test/rollback":                           40 * time.Second,
 		"test/sentinel":                           30 * time.Second,
 		"internal/protocol/raftgroup":             35 * time.Second,
