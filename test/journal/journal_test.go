@@ -524,3 +524,26 @@ func TestMasterWithJournalDoesNotYield(t *testing.T) {
 		replica.wantInfo("repl_kept_copies", "0")
 	})
 }
+
+// As after rsync, the server would write to files that have lost their names.
+func TestReplacedFileOfTheJournalIsNoticed(t *testing.T) {
+	for _, pattern := range []string{"dump.rdb.journal.?", "dump.rdb.journal.?.ring"} {
+		t.Run(pattern, func(t *testing.T) {
+			play(t, "", func(s server, _ *world.World) {
+				s.set("a")
+				time.Sleep(time.Second)
+				b := s.backUp(pattern)
+				s.Remove(s.wantFiles(pattern, 1)[0])
+				for name, content := range b {
+					s.WriteFile(name, content)
+				}
+				time.Sleep(2 * time.Second)
+				s.set("b")
+				time.Sleep(time.Second)
+				s.set("c")
+				s.crash()
+				s.wantKeys("a", "b", "c")
+			})
+		})
+	}
+}

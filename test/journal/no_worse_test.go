@@ -95,7 +95,7 @@ func TestCostlyCommandsCauseASnapshot(t *testing.T) {
 		}
 		s.wantInfo("rdb_saves", "0")
 		for i := 0; s.Info("rdb_saves") == "0"; i++ { // the pauses of the simulation count as their time
-			if i == 50 {
+			if i == 250 {
 				s.t.Fatal("there is no snapshot")
 			}
 			for range 100 {

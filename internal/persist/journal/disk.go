@@ -2,6 +2,7 @@ package journal
 
 import (
 	"errors"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -17,6 +18,7 @@ type disk struct {
 	next     int64       // the number of the next part; used only by the writing goroutine
 	open     []fsys.File // the last part, after those that are complete but not synced
 	isClosed bool        // nothing more is written
+	last     *namedFiles // those of the last part; nil while they change
 
 	syncDue   chan struct{} // wakes the syncing goroutine
 	wantsSync bool          // once Writer.due has been written
@@ -99,13 +101,20 @@ func (w *Writer) keep(position int64) { w.kept.Store(max(w.kept.Load(), position
 func (w *Writer) createPart() (err error) {
 	const flags = os.O_WRONLY | os.O_APPEND | os.O_CREATE | os.O_EXCL
 	d := &w.disk
+	d.last = nil
 	w.dropRing(true)
+	last := namedFiles{}
 	var file fsys.File
 	var mapping fsys.Mapping
 	w.onDisk(func() {
 		// The ring comes first, so that no copy of the directory has the part without it.
 		mapping = w.files.createRing(d.next)
 		file, err = w.files.FS.OpenFile(w.files.Path(d.next), flags, fsys.DataFileMode)
+		for _, path := range []string{w.files.Path(d.next), w.files.ringPath(d.next)} {
+			if info, err := w.files.FS.Stat(path); err == nil {
+				last[path] = info
+			}
+		}
 	})
 	w.ring.mapping, w.ring.part, w.ring.start = mapping, d.next, w.queue.start
 	if err != nil {
@@ -113,7 +122,29 @@ func (w *Writer) createPart() (err error) {
 		return err
 	}
 	d.next, d.open, w.cuts = d.next+1, append(d.open, file), w.cuts[1:]
+	d.last = &last
 	return nil
+}
+
+// namedFiles has open files by their paths.
+type namedFiles map[string]fs.FileInfo
+
+// HasLostFile reports whether another program has removed or replaced the last part or its ring, so that writes go to a
+// file that no start would find.
+func (w *Writer) HasLostFile() (isLost bool) {
+	w.mu.Lock()
+	last := w.disk.last
+	w.mu.Unlock()
+	if last == nil {
+		return false
+	}
+	for path, open := range *last {
+		named, err := w.files.FS.Stat(path)
+		isLost = isLost || err != nil || !fsys.SameFile(open, named)
+	}
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return isLost && w.disk.last == last
 }
 
 // requestSync has what has been written synced in the background. The caller must hold mu.

@@ -171,9 +171,9 @@ func (f Files) readRing(part, offset int64) ([]byte, error) {
 	return io.ReadAll(io.MultiReader(io.NewSectionReader(file, at, ringSize-at), io.NewSectionReader(file, 0, at)))
 }
 
-// Settle appends to each part what only its ring has, and removes the ring, so that other programs can read the whole
-// journal. It covers the numbers from from up to before to, which no Writer may be using. A part whose ring stays
-// because of an error loses nothing.
+// Settle lets other programs read the journal: it appends to each part what only its ring has, cuts off frames that
+// were never finished, and removes the ring. It covers the numbers from from up to before to, which no Writer may be
+// using. A part whose ring stays because of an error loses nothing.
 func (f Files) Settle(from, to int64) error {
 	files, err := f.list(from, to)
 	for _, file := range files {
@@ -196,6 +196,11 @@ func (f Files) settle(number int64) error {
 		}
 		_, err = file.Write(part.inRing)
 		if err = errors.Join(err, file.Sync(), file.Close()); err != nil {
+			return err
+		}
+	}
+	if info, err := f.FS.Stat(f.Path(number)); err == nil && !part.Damaged && info.Size() > part.Size {
+		if err := f.FS.Truncate(f.Path(number), part.Size); err != nil {
 			return err
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"vermilion/internal/base/fsys"
 	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/faulty"
 )
@@ -202,4 +203,20 @@ func TestRingRestsLongerIfItKeepsBlocking(t *testing.T) {
 			t.Errorf("the ring rests for %v, then for %v, and much later for %v", first, second, later)
 		}
 	})
+}
+
+// Other programs do not know the mark of an unfinished frame, and would continue its transaction with the next part.
+func TestSettleRemovesUnfinishedFrames(t *testing.T) {
+	disk := faulty.New(1)
+	w := begin(t, disk)
+	w.Append(false, set("whole"))
+	w.Append(true, set("unfinished"))
+	w.AwaitWritten()
+	files := after((*faulty.FS).Kill, disk)
+	check(t, files.Settle(0, math.MaxInt64))
+	text, err := fsys.ReadFile(files.FS, files.Path(start.Part))
+	check(t, err)
+	if !strings.HasSuffix(string(text), string(set("whole"))) {
+		t.Errorf("the part is %q", text)
+	}
 }

@@ -324,19 +324,20 @@ func (p *Persistence) journalSize() int64 {
 }
 
 const (
-	// loadTimePerByte is roughly what loading takes for each byte of memory, if the keys are small.
-	loadTimePerByte = 10 * time.Nanosecond
+	// replayTimePerByte limits the time of a replay for each byte of memory. It is about four times what loading or
+	// saving takes if the keys are small, so that the snapshots cost only a fraction of the commands that cause them.
+	replayTimePerByte = 40 * time.Nanosecond
 	// minReplayTime is the time for a replay that is not worth a snapshot, however small the dataset is.
-	minReplayTime = 100 * time.Millisecond
+	minReplayTime = 500 * time.Millisecond
 )
 
 // journalIsOutgrown reports whether a snapshot would take less space than the journal, or less time at a start. The
 // caller must hold the gate.
 func (p *Persistence) journalIsOutgrown() bool {
 	j := &p.journal
-	loadTime := max(time.Duration(p.datasetBytes())*loadTimePerByte, minReplayTime)
+	maxReplayTime := max(time.Duration(p.datasetBytes())*replayTimePerByte, minReplayTime)
 	return p.journalSize() > max(j.baseSize, int64(p.cfg.AutoAofRewriteMinSize)) ||
-		(j.hasBase && p.engine.CostlyWriteTime()-j.start.work > loadTime)
+		(j.hasBase && p.engine.CostlyWriteTime()-j.start.work > maxReplayTime)
 }
 
 // journalNeedsSnapshot reports whether the journal lacks a base, has outgrown it, or has to follow a change of dir or
@@ -415,7 +416,8 @@ func (p *Persistence) checkJournal(writer *journal.Writer, now time.Time) {
 		defer crash.Guard()
 		defer j.checking.Store(false)
 		writer.AwaitWritten() // which creates the part
-		isOrphan := !dir.HasJournal() && j.writer.Load() == writer && writer.Err() == nil && !writer.Stalled()
+		isLost := !dir.HasJournal() || writer.HasLostFile()
+		isOrphan := isLost && j.writer.Load() == writer && writer.Err() == nil && !writer.Stalled()
 		if isOrphan && !j.isOrphan.Load() {
 			j.orphanEnd.Store(p.changes.Journal.End.Load())
 			p.log.Warningf("Another program has removed or replaced %s or its journal. The next write starts a new "+
