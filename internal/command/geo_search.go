@@ -277,6 +277,7 @@ func (q *geoQuery) run(c *Ctx, z types.ZSet) {
 	if q.order == 0 && q.count != 0 && !q.any {
 		q.order = 1
 	}
+	q.area.Estimated = c.isReplayed()
 	q.geoHits = &c.geoHits
 	q.members, q.names = q.members[:0], q.names[:0]
 	if !z.IsNil() {
@@ -432,5 +433,22 @@ func (q *geoQuery) store(c *Ctx, members []geoHit) {
 // mayDifferInRedis reports whether a Redis replica could store another result than these n members. Redis lacks
 // BYPOLYGON, and its C library decides the last digit of a distance, and which of two equally near members COUNT drops.
 func (q *geoQuery) mayDifferInRedis(n int) bool {
-	return q.area.Vertices != nil || q.storeDist || n < len(q.members)
+	return q.area.Vertices != nil || q.storeDist || n < len(q.members) || q.mayDifferFromEstimate()
+}
+
+// mayDifferFromEstimate reports whether a replay, which searches the estimated area, could find other members.
+func (q *geoQuery) mayDifferFromEstimate() bool {
+	estimate := q.area
+	estimate.Estimated = true
+	var buf [9]geohash.Range
+	ranges, finder := estimate.Ranges(buf[:0]), estimate.Finder()
+	if q.any && !slices.Equal(ranges, q.area.Ranges(nil)) { // ANY takes the members in the order of the ranges
+		return true
+	}
+	return slices.ContainsFunc(q.members, func(m geoHit) bool {
+		_, inside := finder.Find(m.score)
+		return !inside || !slices.ContainsFunc(ranges, func(r geohash.Range) bool {
+			return float64(r.Min) <= m.score && m.score < float64(r.Max)
+		})
+	})
 }

@@ -42,6 +42,10 @@ func (c *Ctx) accessTime() int64 { return c.W.Now }
 // command, whose parser must accept the syntax of both.
 func (c *Ctx) likeValkey() bool { return c.Cfg.Compatibility == config.ValkeyCompatible && !c.MustObey }
 
+// isReplayed reports whether another server has run the command before: it comes from a master, a log or an import. It
+// must then have the effect that it had there, even if a client's command would now be refused, or do better.
+func (c *Ctx) isReplayed() bool { return c.MustObey || c.W.ImportSource }
+
 // needsExactCopies reports whether the server is in a Raft group, whose nodes compare their data and treat any
 // difference as damage. An ordinary replica may differ in details that are costly to keep equal.
 func (c *Ctx) needsExactCopies() bool { return c.Cfg.RaftGroup != "" }
@@ -85,7 +89,7 @@ func (c *Ctx) masterMayCreatePaths() bool {
 // maySwap reports whether two databases may exchange their keys. A client must not expose protected ones to eviction,
 // but what another server has done is done, also if an import replays it.
 func (c *Ctx) maySwap(a, b *keyspace.DB) bool {
-	return c.MustObey || c.W.ImportSource || c.Cfg.Protects(a.Index) == c.Cfg.Protects(b.Index)
+	return c.isReplayed() || c.Cfg.Protects(a.Index) == c.Cfg.Protects(b.Index)
 }
 
 // maxArgsPerRewrite is the maximum number of elements in one command of rewriteAsValue. It is even, so that pairs stay

@@ -137,3 +137,16 @@ func TestFormerExpiryChangesNothing(t *testing.T) {
 		t.Errorf("a read causes the events %q and the changes %v", r.events, r.changed.names)
 	}
 }
+
+// The source of an import sends its counter separately, like a master.
+func TestImportedClaimKeepsEntriesRead(t *testing.T) {
+	r := newRunner(t)
+	r.c.W.ImportSource = true
+	for line := range strings.SplitSeq("XADD s 1-1 f v; XADD s 2-1 f v; XADD s 3-1 f v; XGROUP CREATE s g 0; "+
+		"XREADGROUP GROUP g c COUNT 1 STREAMS s >; XCLAIM s g c 0 1-1 LASTID 2-1", "; ") {
+		r.do(strings.Fields(line)...)
+	}
+	if got := r.do("XINFO", "GROUPS", "s"); !strings.Contains(got, "entries-read\r\n:1\r\n") {
+		t.Errorf("got %q", got)
+	}
+}

@@ -85,7 +85,7 @@ func xclaim(c *Ctx) {
 	c.upgradeToWrite()
 	consumer, created := c.claimingConsumer(g, o)
 	mustPropagateLastID, entriesRead := g.Last().Less(o.lastID), g.EntriesRead()
-	if mustPropagateLastID && c.MustObey { // a master sends its counter separately
+	if mustPropagateLastID && c.isReplayed() { // a master sends its counter separately
 		g.SetLast(o.lastID, entriesRead)
 	} else if mustPropagateLastID {
 		g.Skip(o.lastID)

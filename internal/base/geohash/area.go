@@ -12,6 +12,10 @@ type Area struct {
 	Width, Height float64 // size of a rectangle, in meters
 	Box           bool    // whether the area is a rectangle
 	Vertices      []Point // nil unless the area is a polygon
+
+	// Estimated limits a search to the cells that Redis searches, which miss some members near a pole and at the edges
+	// of the grid. Logs hold commands that have stored such results, so what it finds must never change.
+	Estimated bool
 }
 
 // Polygon returns the area enclosed by at least three vertices. Its center is the spherical centroid of the vertices.
@@ -56,10 +60,10 @@ func (a *Area) containsFunc() func(p Point) bool {
 	case a.Box:
 		return func(p Point) bool {
 			return latDistance(p.Lat, a.Center.Lat) <= a.Height/2 &&
-				circleAround(Point{a.Center.Lon, p.Lat}, a.Width/2).contains(p)
+				a.circleAround(Point{a.Center.Lon, p.Lat}, a.Width/2).contains(p)
 		}
 	}
-	return circleAround(a.Center, a.Radius).contains
+	return a.circleAround(a.Center, a.Radius).contains
 }
 
 // Center is a point with precomputed values, for measuring many distances from it.
@@ -89,10 +93,11 @@ type circle struct {
 	radius float64 // meters
 	// haversine of the central angle of the radius; 0 if the radius is too large for an accurate comparison
 	haversine float64
+	estimated bool // see Area.Estimated
 }
 
-func circleAround(center Point, radius float64) *circle {
-	c := &circle{Center: NewCenter(center), radius: radius}
+func (a *Area) circleAround(center Point, radius float64) *circle {
+	c := &circle{Center: NewCenter(center), radius: radius, estimated: a.Estimated}
 	if angle := radius / (2 * earthRadius); angle < 1 {
 		sin := quickSin(angle)
 		c.haversine = sin * sin
@@ -111,6 +116,9 @@ func (c *circle) contains(p Point) bool {
 		if math.Abs(haversine-c.haversine) > c.haversine*margin {
 			return haversine < c.haversine
 		}
+	}
+	if c.estimated {
+		return distance(c.Point, p, math.Inf(1)) <= c.radius
 	}
 	return Distance(c.Point, p) <= c.radius
 }
@@ -231,19 +239,24 @@ func (b block) each(visit func(cell)) {
 const maxCells = 64
 
 // Ranges appends to dst the disjoint geohash ranges that cover the area, in search order: first the cells that Redis
-// searches, and then those that it overlooks.
+// searches, and then, unless the area is Estimated, those that it overlooks.
 func (a *Area) Ranges(dst []Range) []Range {
 	low, high := a.bounds()
 	middle := Point{a.Center.Lon, clamp(a.Center.Lat, LatMax)}
+	if a.Estimated {
+		middle = a.Center
+	}
 	center := cellOf(middle, a.step(), LatMax)
 	if center.step > 1 && !center.neighborsCover(low, high) {
 		center = cellOf(middle, center.step-1, LatMax)
 	}
-	from, to := a.enclosure()
-	needed := blockOf(from, to, center.step)
-	for needed.count() > maxCells {
-		needed = blockOf(from, to, needed.step-1)
-		center = cellOf(middle, needed.step, LatMax)
+	var needed block
+	if !a.Estimated {
+		from, to := a.enclosure()
+		for needed = blockOf(from, to, center.step); needed.count() > maxCells; {
+			needed = blockOf(from, to, needed.step-1)
+			center = cellOf(middle, needed.step, LatMax)
+		}
 	}
 	first := len(dst)
 	add := func(c cell) {
@@ -259,7 +272,9 @@ func (a *Area) Ranges(dst []Range) []Range {
 		}
 		add(center.next(d.north, d.east))
 	}
-	needed.each(add)
+	if !a.Estimated {
+		needed.each(add)
+	}
 	return dst
 }
 
@@ -285,8 +300,13 @@ type Finder struct {
 func (a *Area) Finder() Finder {
 	f := Finder{inside: a.containsFunc(), height: math.MaxUint32, width: math.MaxUint32}
 	min, max := a.enclosure()
-	if !min.Valid() || !max.Valid() {
-		return f // skip the bounding-box check: the area reaches beyond the grid
+	if a.Estimated {
+		min, max = a.bounds()
+		margin := (max.Lon - min.Lon) / 50 // bounds underestimates the width of a large rectangle
+		min.Lon, max.Lon = min.Lon-margin, max.Lon+margin
+	}
+	if !min.Valid() || !max.Valid() || (a.Estimated && (max.Lon-min.Lon > 10 || max.Lat > 80 || min.Lat < -80)) {
+		return f // skip the bounding-box check: the area reaches beyond the grid, or the estimate is too rough
 	}
 	from, to := cellOf(min, steps, LatMax), cellOf(max, steps, LatMax)
 	f.south, f.height = from.lat, to.lat-from.lat

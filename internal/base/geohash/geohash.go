@@ -64,14 +64,18 @@ func AppendText(dst []byte, p Point) []byte {
 }
 
 // Distance returns the distance between two points in meters, with the same floating-point rounding as in Redis.
-func Distance(a, b Point) float64 {
+func Distance(a, b Point) float64 { return distance(a, b, 1) }
+
+// distance is Distance with a limit on the sine of half the angle. Rounding can take that above 1 at the antipode,
+// which makes the result NaN.
+func distance(a, b Point, maxSine float64) float64 {
 	v := sin((radians(b.Lon) - radians(a.Lon)) / 2)
 	if v == 0 {
 		return latDistance(a.Lat, b.Lat)
 	}
 	latA, latB := radians(a.Lat), radians(b.Lat)
 	u := sin((latB - latA) / 2)
-	return 2 * earthRadius * asin(min(1, math.Sqrt(float64(u*u)+float64(cos(latA)*cos(latB)*v*v))))
+	return 2 * earthRadius * asin(min(maxSine, math.Sqrt(float64(u*u)+float64(cos(latA)*cos(latB)*v*v))))
 }
 
 // ApproxDistance is like Distance, but ten times faster, with a relative error below 1e-13.
