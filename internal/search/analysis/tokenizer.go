@@ -18,6 +18,12 @@ func (o Options) Normalize(dst, text []byte) []byte { return o.applyAccents(lowe
 // NormalizeString is like Normalize for a string.
 func (o Options) NormalizeString(text string) string { return string(o.Normalize(nil, []byte(text))) }
 
+// HasASCIISeparator reports whether text has an ASCII character that is part of a word only if it is escaped.
+func (o Options) HasASCIISeparator(text string) bool {
+	classes := o.Punctuation.byteClasses()
+	return slices.ContainsFunc([]byte(text), func(b byte) bool { return classes[b] >= backslash })
+}
+
 // applyAccents removes the accents from a lowercase text, in place, if they are ignored.
 func (o Options) applyAccents(text []byte) []byte {
 	if o.IgnoreAccents && slices.ContainsFunc(text, func(b byte) bool { return b >= utf8.RuneSelf }) {

@@ -56,8 +56,8 @@ type synonymPhrases struct {
 	byGroup map[string][][]string
 }
 
-// SynonymPhrases returns the words of those members of a synonym group that the tokenizer does not leave whole, such as
-// l’auto. The caller must not modify the result.
+// SynonymPhrases returns the phrases that stand for members of a synonym group, such as "l auto" for l’auto. The
+// caller must not modify the result.
 func (ix *Index) SynonymPhrases(group string) [][]string {
 	phrases, synonyms := ix.phrases.Load(), ix.synonyms.Load()
 	if phrases == nil || phrases.of != synonyms { // found on demand, so that adding a synonym stays cheap
@@ -71,13 +71,7 @@ func (ix *Index) splitSynonyms(synonyms schema.Synonyms) map[string][][]string {
 	byGroup := map[string][][]string{}
 	var tokenizer analysis.Tokenizer
 	for synonym, groups := range synonyms.All() {
-		var words []string
-		tokenizer.Reset([]byte(synonym), "", ix.schema.Analysis)
-		for word := tokenizer.Next(); word != nil; word = tokenizer.Next() {
-			if !ix.IsStopWord(word) {
-				words = append(words, string(word))
-			}
-		}
+		words := ix.phraseOf(synonym, &tokenizer)
 		if len(words) == 0 || words[0] == synonym {
 			continue
 		}
@@ -89,4 +83,24 @@ func (ix *Index) splitSynonyms(synonyms schema.Synonyms) map[string][][]string {
 		slices.SortFunc(phrases, slices.Compare)
 	}
 	return byGroup
+}
+
+// phraseOf returns the words that a document has in place of a synonym. It returns nil if they would also match other
+// texts, as 5 would for 5€, or if the synonym is like c++ or new york, which documents spell with backslashes.
+func (ix *Index) phraseOf(synonym string, tokenizer *analysis.Tokenizer) (words []string) {
+	if ix.schema.Analysis.HasASCIISeparator(synonym) {
+		return nil
+	}
+	tokenizer.Reset([]byte(synonym), "", ix.schema.Analysis)
+	end := 0
+	for word := tokenizer.Next(); word != nil; word = tokenizer.Next() {
+		if ix.IsStopWord(word) || (words == nil && tokenizer.From > 0) {
+			return nil
+		}
+		words, end = append(words, string(word)), tokenizer.To
+	}
+	if end < len(synonym) || (len(words) > 1 && ix.schema.NoOffsets) {
+		return nil
+	}
+	return words
 }

@@ -46,7 +46,8 @@ func (p *parser) appendWord(nodes []Node, text string) []Node {
 		return p.appendTerms(nodes, words)
 	}
 	whole := p.normalize(unescape(text))
-	if len(words) == 0 || words[0] == whole || p.Schema.Synonyms.Groups([]byte(whole)) == nil {
+	if len(words) == 0 || words[0] == whole || p.Schema.Synonyms.Groups([]byte(whole)) == nil ||
+		p.Schema.Analysis.HasASCIISeparator(whole) {
 		return p.appendTerms(nodes, words)
 	}
 	parts := allOf(p.appendTerms(nil, words))

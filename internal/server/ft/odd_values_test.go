@@ -201,3 +201,23 @@ func TestSynonymsFollowTokenizer(t *testing.T) {
 		}
 	})
 }
+
+func TestSplitSynonymsMatchNothingUnrelated(t *testing.T) {
+	servertest.Run(t, func(t *testing.T) {
+		c := servertest.Start(t, 1).Dial()
+		c.Do("HSET", "d", "t", "vitamin c for the sales department in new york: 5 net, auto l, let s")
+		for _, options := range []string{"", "NOOFFSETS "} {
+			wantOK(c, "FT.CREATE i "+options+"SCHEMA t TEXT")
+			for _, synonym := range []string{
+				"c++", "c#", ".net", "vitamin a", "IT department", "new york", "new-york",
+				"5€", "¿net", "it’s", "l’auto",
+			} {
+				c.Do("FT.SYNUPDATE", "i", synonym, synonym, "other")
+				if got := foundKeys(c, "other"); len(got) != 0 {
+					t.Fatalf("%s%s matches %q", options, synonym, got)
+				}
+			}
+			wantOK(c, "FT.DROPINDEX i")
+		}
+	})
+}
