@@ -52,6 +52,8 @@ type CLI struct {
 	reissue     bool     // the last reply was a redirection; reconnect and resend the command
 	asking      bool     // the redirection was ASK; send ASKING before the command
 	shutdown    bool     // SHUTDOWN was sent, so a closed connection means success
+	login       []string // the last AUTH that has succeeded as a command; new connections repeat it
+	queuedLogin []string // the last AUTH in the open transaction
 
 	interactive bool
 	hints       bool   // show hints while typing

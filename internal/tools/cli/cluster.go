@@ -73,7 +73,10 @@ func ManageCluster(args []string, in io.Reader, out io.Writer, dial func(address
 // clusterMode implements --cluster by running the cluster manager.
 func (c *CLI) clusterMode(colors bool) error {
 	o := &c.opt.Cluster
-	o.Verbose = c.opt.Verbose
+	o.Verbose, o.FailOnError = c.opt.Verbose, c.opt.ExitOnError
+	if c.opt.DB != 0 {
+		return fail("Option --cluster works only with database 0, not with database %d.\n", c.opt.DB)
+	}
 	var err error
 	if o.Args, err = c.withStdin(o.Args); err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/textfile"
+	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/remote"
 	"vermilion/internal/tools/shell"
 )
@@ -27,8 +28,10 @@ func (c *CLI) execute(args []string, repeat int64) error {
 				return err
 			}
 		}
-		if c.isRefused() && !(c.interactive && isLogin(args)) {
-			return c.refuse()
+		if c.isRefused() && !c.mayPrecedeSetup(args) {
+			if mayBeOver := c.conn.isBusy && c.interactive; !mayBeOver || c.finishSetup() != nil {
+				return c.refuse()
+			}
 		}
 		if c.asking {
 			c.asking = false
@@ -49,12 +52,44 @@ func (c *CLI) execute(args []string, repeat int64) error {
 	}
 }
 
-// isLogin reports whether a command authenticates.
-func isLogin(args []string) bool {
-	return strings.EqualFold(args[0], "auth") ||
-		(strings.EqualFold(args[0], "hello") && slices.ContainsFunc(args, func(arg string) bool {
-			return strings.EqualFold(arg, "auth")
-		}))
+// mayPrecedeSetup reports whether a command may be sent although the setup has failed: a login, or one that stops a
+// busy script. They use no database.
+func (c *CLI) mayPrecedeSetup(args []string) bool {
+	name := strings.ToLower(args[0])
+	kills := (name == "script" || name == "function") && len(args) == 2 && strings.EqualFold(args[1], "kill")
+	return (c.conn.isBusy && (kills || name == "shutdown")) || (c.interactive && loginOf(args) != nil)
+}
+
+// loginOf returns the AUTH command that logs in as args does, or nil if args is no login.
+func loginOf(args []string) []string {
+	switch strings.ToLower(args[0]) {
+	case "auth":
+		return args
+	case "hello":
+		for i := 2; i+2 < len(args); i += 2 { // the only other option is SETNAME name
+			if strings.EqualFold(args[i], "auth") {
+				return remote.AuthCommand(true, args[i+1], args[i+2])
+			}
+		}
+	}
+	return nil
+}
+
+// trackLogin remembers the login of a command that has succeeded. Without it, the commands after a redirection or a
+// reconnection would run as another user.
+func (c *CLI) trackLogin(name string, args []string) {
+	switch login := loginOf(args); {
+	case login != nil && c.inMulti:
+		c.queuedLogin = login
+	case login != nil:
+		c.login = login
+	case name == "multi":
+		c.queuedLogin = nil
+	case name == "exec" && c.queuedLogin != nil && !c.lastReply.Null:
+		c.login = c.queuedLogin
+	case name == "reset":
+		c.login = nil
+	}
 }
 
 // refuse returns the error for a command on a connection whose setup has failed. The command would run as another user,
@@ -126,13 +161,16 @@ func (c *CLI) explainError(args []string) {
 // trackState updates the client's view of the connection state (database, transaction, subscription) after a reply.
 func (c *CLI) trackState(name string, args []string) {
 	failed := c.lastReply.IsError()
+	if !failed {
+		c.trackLogin(name, args)
+	}
 	switch {
 	case c.conn == nil:
 		return
 	case name == "select" && len(args) == 2 && !failed:
 		c.db = atoi(args[1])
 		c.requestedDB = c.db
-	case !c.conn.isSetUp && !failed: // a login, for lack of which the setup may have failed
+	case !c.conn.isSetUp && !failed && loginOf(args) != nil: // the setup may have failed for lack of the login
 		if c.finishSetup() != nil {
 			return // the error has been printed
 		}
@@ -165,7 +203,10 @@ func (c *CLI) trackState(name string, args []string) {
 // handleRedirect instead.
 func (c *CLI) readReply(verbatim bool) error {
 	long := rawText{format: rawFormat{delimiter: c.opt.ElementDelimiter}}
-	if c.output == Raw && !c.ldb.active && !c.pubsub { // other formats and modes need all elements at once
+	exitsOnError := c.opt.ExitOnError && !c.isTyped()
+	checksElements := exitsOnError && c.inMulti // the reply of EXEC holds those of the commands
+	// Other formats and modes need all elements at once.
+	if c.output == Raw && !c.ldb.active && !c.pubsub && !checksElements {
 		c.conn.StreamLongReplies(long.add)
 	}
 	v, err := c.conn.reply()
@@ -177,7 +218,7 @@ func (c *CLI) readReply(verbatim bool) error {
 	switch {
 	case c.opt.FollowRedirect && v.IsError() && c.handleRedirect(v.Str):
 		return nil
-	case c.opt.ExitOnError && !c.isTyped() && v.IsError():
+	case exitsOnError && v.IsError():
 		return fail("%s\n", v.Str)
 	}
 	for _, block := range long.full {
@@ -185,6 +226,11 @@ func (c *CLI) readReply(verbatim bool) error {
 	}
 	c.out.Write(long.last)
 	c.out.Write(c.format(v, verbatim))
+	if checksElements {
+		if i := slices.IndexFunc(v.Elems, func(e resp.Value) bool { return e.IsError() }); i >= 0 {
+			return fail("%s\n", v.Elems[i].Str)
+		}
+	}
 	return c.flush()
 }
 

@@ -7,6 +7,7 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"vermilion/internal/base/logfile"
@@ -22,6 +23,7 @@ type conn struct {
 	err error // the *connError that broke the connection, or nil
 	// isSetUp is set once the connection has the user, the database and the protocol that the options ask for.
 	isSetUp bool
+	isBusy  bool // the last step of the setup has failed only because a script is running
 
 	// push handles RESP3 push messages. If it is nil, push messages are returned like ordinary replies.
 	push func(resp.Value)
@@ -181,7 +183,7 @@ const (
 
 // connect ensures that there is an authenticated connection with the requested database and protocol. On failure it
 // prints the cause and returns errConnLost. If the server rejects AUTH, SELECT or HELLO, the connection stays open, but
-// takes no command other than a login; see execute.
+// takes almost no command; see mayPrecedeSetup.
 func (c *CLI) connect(flags connectFlags) error {
 	if c.conn == nil || flags&forceReconnect != 0 {
 		c.disconnect()
@@ -253,6 +255,7 @@ func (c *CLI) open(quiet bool) error {
 // sendSetup sends a connection setup command. name identifies the command in error messages.
 func (c *CLI) sendSetup(name string, args ...string) error {
 	v, err := c.conn.do(args...)
+	c.conn.isBusy = v.IsError() && strings.HasPrefix(v.Str, "BUSY ") && name != "AUTH"
 	switch {
 	case err != nil:
 		io.WriteString(c.stderr, "\nI/O error\n")
@@ -265,6 +268,9 @@ func (c *CLI) sendSetup(name string, args ...string) error {
 }
 
 func (c *CLI) authenticate() error {
+	if c.login != nil {
+		return c.sendSetup("AUTH", c.login...)
+	}
 	if c.opt.User == "" && c.opt.Pass == "" { // as with -a "$PASSWORD" where there is none
 		return nil
 	}

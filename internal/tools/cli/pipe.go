@@ -10,7 +10,6 @@ import (
 	"math"
 	"os"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -110,9 +109,8 @@ var errBadCommand = errors.New("is malformed")
 // what follows for the rest of it, and Redis does not check an argument's length. number is that of the first command.
 func copyWholeCommands(server io.Writer, in io.Reader, number int) error {
 	const readSize = 64 << 10
-	in = io.MultiReader(in, strings.NewReader("\r\n")) // the last command needs no line end
 	limits := resp.DefaultLimits()
-	limits.MaxBulkLen = math.MaxInt64 // the server has its own limit
+	limits.MaxBulkLen, limits.MaxInline = math.MaxInt64, math.MaxInt // the server has its own limits
 	var parser resp.Parser
 	var buf []byte
 	var args [][]byte
@@ -120,6 +118,9 @@ func copyWholeCommands(server io.Writer, in io.Reader, number int) error {
 		buf = slices.Grow(buf, readSize)
 		size, readErr := in.Read(buf[len(buf):cap(buf)])
 		buf = buf[:len(buf)+size]
+		if readErr == io.EOF && len(buf) != 0 && buf[len(buf)-1] != '\n' { // the last command needs no line end
+			buf = append(buf, "\r\n"...)
+		}
 		whole, ok, parseErr := 0, true, error(nil)
 		for ok {
 			args, size, ok, parseErr = parser.Next(args[:0], buf[whole:], &limits, true)

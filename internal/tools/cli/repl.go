@@ -64,7 +64,7 @@ func (c *CLI) repl() error {
 		switch {
 		case err == io.EOF && c.pubsub && c.connect(forceReconnect) == nil:
 			continue // in subscribed mode, Ctrl-D does not exit; it drops the subscriptions by reconnecting
-		case err == io.EOF && c.isRefused() && !c.isTyped():
+		case err == io.EOF && c.isRefused() && !c.conn.isBusy && !c.isTyped():
 			return c.refuse()
 		case err == io.EOF:
 			return result
@@ -132,6 +132,7 @@ func (c *CLI) runLine(editor Editor, line string) error {
 			c.port = 0 // later commands must not reach the previous server
 		}
 		c.host = remote.Unbracket(args[1])
+		c.login = nil // its password was meant for the previous server
 		return c.connect(forceReconnect)
 	case word == "clear" && len(args) == 1:
 		fmt.Fprint(c.out, "\x1b[H\x1b[2J")

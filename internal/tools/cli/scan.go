@@ -102,9 +102,12 @@ func (c *CLI) scanMode() error {
 		}
 		start := time.Now()
 		for i := range keys {
-			if c.output == Standard {
+			switch {
+			case c.output == Standard:
 				c.out.Write(append(words.AppendQuoted(nil, keys[i].Str), '\n'))
-			} else {
+			case c.output.isJSON():
+				c.out.Write(c.format(keys[i], false))
+			default:
 				c.out.WriteString(keys[i].Str)
 				c.out.WriteByte('\n')
 			}

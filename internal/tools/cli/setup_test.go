@@ -101,7 +101,10 @@ func TestJSONOfOddReplies(t *testing.T) {
 
 func TestPipeHoldsBackMalformedCommand(t *testing.T) {
 	const ping, set = "*1\r\n$4\r\nPING\r\n", "*3\r\n$3\r\nSET\r\n$1\r\nk\r\n"
-	for _, bad := range []string{"$10\r\nMalmö city\r\n" + ping, "$20\r\nshort", "$9\r\nshort", "$7\r\nshort", ""} {
+	for _, bad := range []string{
+		"$10\r\nMalmö city\r\n" + ping, "$20\r\nshort", "$9\r\nshort", "$7\r\nshort",
+		"$5\r\nabc\r\n", "$4\r\nabc\n", "",
+	} {
 		var sent strings.Builder
 		err := copyWholeCommands(&sent, strings.NewReader(ping+set+bad), 1)
 		if sent.String() != ping || err == nil || !strings.HasPrefix(err.Error(), "command 2 is malformed") {
@@ -121,4 +124,80 @@ func TestPastedCharactersAreNamed(t *testing.T) {
 		Out: "Invalid argument(s) (the text has a no-break space)\nERR syntax error\n\n",
 		Err: "(the text has the curly quote U+201C)\n",
 	})
+}
+
+func TestLoginIsRepeatedAfterRedirect(t *testing.T) {
+	for _, login := range []string{"AUTH ro p", "hello 2 setname auth auth ro p"} {
+		target, seen := fakeNode(t, "+OK\r\n", ":1\r\n")
+		port, _ := fakeNode(t, "+OK\r\n", "-WRONGPASS x\r\n", "-MOVED 1 127.0.0.1:"+target+"\r\n")
+		got := cli(t, login+"\nauth ro wrong\ndel k\n", "-c", "-p", port)
+		if sent := requests(seen); got.Status != 0 || sent != "AUTH ro p; del k" {
+			t.Errorf("%s: got %+v after the requests %q", login, got, sent)
+		}
+	}
+	target, seen := fakeNode(t, "-WRONGPASS x\r\n", ":1\r\n")
+	port, _ := fakeNode(t, "+OK\r\n", "+QUEUED\r\n", "*1\r\n+OK\r\n", "-MOVED 1 127.0.0.1:"+target+"\r\n")
+	got := cli(t, "multi\nAUTH p\nexec\ndel k\n", "-c", "-p", port)
+	if sent := requests(seen); got.Status != 1 || sent != "AUTH p" {
+		t.Errorf("got %+v after the requests %q", got, sent)
+	}
+}
+
+func TestBusyScriptCanBeStopped(t *testing.T) {
+	for command, want := range map[string]string{
+		"script kill": "; script kill", "FUNCTION KILL": "; FUNCTION KILL", "shutdown nosave": "; shutdown nosave",
+		"flushdb": "", "script flush": "",
+	} {
+		port, seen := fakeNode(t, "-BUSY x\r\n", "+OK\r\n")
+		got := cli(t, "", strings.Fields("-n 1 -p "+port+" "+command)...)
+		if sent := requests(seen); (got.Status == 0) != (want != "") || sent != "SELECT 1"+want {
+			t.Errorf("%s: got %+v after the requests %q", command, got, sent)
+		}
+	}
+	port, seen := fakeNode(t, "-BUSY x\r\n", "+OK\r\n", "+OK\r\n", "+OK\r\n")
+	got := cli(t, "script kill\nflushdb\n", "-n", "1", "-p", port)
+	if sent := requests(seen); got.Status != 0 || sent != "SELECT 1; script kill; SELECT 1; flushdb" {
+		t.Errorf("got %+v after the requests %q", got, sent)
+	}
+}
+
+func TestClusterModeRefusesDatabase(t *testing.T) {
+	port, seen := fakeNode(t, "+OK\r\n")
+	for _, option := range []string{"-n 1", "-u redis://127.0.0.1:" + port + "/1"} {
+		got := cli(t, "", strings.Fields(option+" --cluster call 127.0.0.1:"+port+" flushdb")...)
+		if sent := requests(seen); got.Status != 1 || sent != "" || !strings.Contains(got.Err, "database 0") {
+			t.Errorf("%s: got %+v after the requests %q", option, got, sent)
+		}
+	}
+}
+
+func TestClusterCallSetsExitStatus(t *testing.T) {
+	nodes := strings.Repeat("a", 40) + " 127.0.0.1:1@2 myself,master - 0 0 1 connected 0-16383"
+	for options, want := range map[string]int{"-e": 1, "": 0} {
+		port, _ := fakeNode(t, "+cluster_enabled:1\r\n", "+"+nodes+"\r\n", "-ERR no\r\n", "-ERR no\r\n")
+		got := cli(t, "", strings.Fields(options+" --cluster call 127.0.0.1:"+port+" nope")...)
+		if got.Status != want || !strings.Contains(got.Out, ": ERR no") {
+			t.Errorf("%q: got %+v", options, got)
+		}
+	}
+}
+
+func TestErrorInTransactionSetsExitStatus(t *testing.T) {
+	port, _ := fakeNode(t, "+OK\r\n", "+QUEUED\r\n", "*1\r\n-ERR no\r\n", "+PONG\r\n")
+	check(t, cli(t, "multi\nincr k\nexec\nping\n", "-p", port, "-e"),
+		transcript{Out: "OK\nQUEUED\nERR no\n\n", Err: "ERR no\n", Status: 1})
+}
+
+func TestScanPrintsJSON(t *testing.T) {
+	port, _ := fakeNode(t, "*2\r\n$1\r\n0\r\n*2\r\n$2\r\na\n\r\n$1\r\n\xff\r\n")
+	check(t, cli(t, "", "-p", port, "-2", "--json", "--scan"),
+		transcript{Out: `"a\n"` + "\n" + `{"base64":"/w=="}` + "\n"})
+}
+
+func TestPipeLeavesInlineLimitToServer(t *testing.T) {
+	var sent strings.Builder
+	input := "*1\r\n$4\r\nPING\r\nSET k " + strings.Repeat("x", 200_000) + "\r\n"
+	if err := copyWholeCommands(&sent, strings.NewReader(input), 1); err != nil || sent.String() != input {
+		t.Errorf("sent %d of %d bytes, and got %v", sent.Len(), len(input), err)
+	}
 }

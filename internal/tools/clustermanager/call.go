@@ -16,18 +16,23 @@ func (m *Manager) call() error {
 	command := m.Args[1:]
 	m.logf(plan.Info, ">>> Calling")
 	fmt.Fprintf(m.Out, " %s\n", strings.Join(command, " "))
+	var result error
 	for _, n := range m.nodes {
 		if (m.OnlyMasters && n.IsReplica()) || (m.OnlyReplicas && !n.IsReplica()) {
 			continue
 		}
 		m.conns[n].Send(command...)
-		if v, err := m.conns[n].Reply(); err != nil {
+		v, err := m.conns[n].Reply()
+		if m.FailOnError && (err != nil || v.IsError()) {
+			result = errReported
+		}
+		if err != nil {
 			fmt.Fprintf(m.Out, "%s: Failed!\n", n.Addr())
 		} else {
 			fmt.Fprintf(m.Out, "%s: %s\n", n.Addr(), m.Format(v))
 		}
 	}
-	return nil
+	return result
 }
 
 // setTimeout implements the set-timeout subcommand. It sets cluster-node-timeout on all nodes and rewrites their

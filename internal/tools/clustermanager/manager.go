@@ -50,6 +50,7 @@ type Options struct {
 	FixUnreachable bool // fix: proceed even if masters are unreachable
 
 	OnlyMasters, OnlyReplicas bool // call: the nodes to send the command to
+	FailOnError               bool // call: fail if the command fails on any node
 	Yes, Verbose              bool
 }
 
