@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/base/words"
 	"vermilion/internal/cmdtable"
 )
@@ -62,11 +63,13 @@ func (us *Users) Set(name string, rules []string) error {
 func applyAll(command string, words []string, apply func(rule string) error) error {
 	rules, unmatched := joinSelectors(words)
 	if unmatched != "" {
-		return RuleError("Unmatched parenthesis in acl selector starting at '" + truncateAtNul(unmatched) + "'.")
+		return RuleError("Unmatched parenthesis in acl selector starting at '" + truncateAtNul(unmatched) + "'." +
+			textfile.Hint(unmatched))
 	}
 	for _, rule := range rules {
 		if err := apply(rule); err != nil {
-			return fmt.Errorf("Error in ACL %s modifier '%s': %w", command, truncateAtNul(rule), err)
+			return fmt.Errorf("Error in ACL %s modifier '%s': %w%s", command, truncateAtNul(rule), err,
+				textfile.Hint(rule))
 		}
 	}
 	return nil

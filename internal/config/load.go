@@ -204,7 +204,7 @@ func (l *loader) parse(sources []source) error {
 				}
 				return l.lineError(line, before+i+1, err)
 			}
-			if warning := textfile.Warning(line, l.at.String()); warning != "" {
+			if warning := textfile.Warning(l.asWritten(line), l.at.String()); warning != "" {
 				l.c.warn(warning)
 			}
 		}
@@ -223,9 +223,21 @@ func (l *loader) parse(sources []source) error {
 	return l.check()
 }
 
+// asWritten returns the characters of the current line that the user has written. A line that was made from options has
+// escapes in place of all that are not ASCII.
+func (l *loader) asWritten(line string) string {
+	if l.at.source != commandLineSource {
+		return line
+	}
+	if list, ok := words.Strings(line); ok {
+		return strings.Join(list, " ")
+	}
+	return line
+}
+
 // lineError describes the error in a line.
 func (l *loader) lineError(line string, number int, err error) *FileError {
-	e := &FileError{Line: number, Text: line, Reason: err.Error() + textfile.LineHint(line)}
+	e := &FileError{Line: number, Text: line, Reason: err.Error() + textfile.LineHint(l.asWritten(line))}
 	e.IsOption = l.at.source == commandLineSource
 	if l.depth > 0 {
 		e.Included = l.at.String()

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"vermilion/internal/base/textfile"
 )
 
 // A Pair is a parameter's name and its value as text.
@@ -53,7 +55,7 @@ func (c *Config) Set(pairs []Pair, o SetOptions) error {
 		changed, err := e.set(e.words(pairs[i].Value))
 		if err != nil {
 			c.restore(entries[:i+1], undo)
-			return setError(e.name, err)
+			return setError(e.name, fmt.Errorf("%w%s", err, textfile.Hint(pairs[i].Value)))
 		}
 		for _, h := range c.hooks {
 			alreadyQueued := slices.ContainsFunc(hooks, func(a applied) bool { return a.hook == h })
@@ -87,7 +89,8 @@ func (c *Config) settable(pairs []Pair, o SetOptions) ([]*entry, error) {
 		e := c.lookup(p.Name)
 		switch {
 		case e == nil:
-			return nil, reason("ERR Unknown option or number of arguments for CONFIG SET - '" + cstr(p.Name) + "'")
+			return nil, reason("ERR Unknown option or number of arguments for CONFIG SET - '" + cstr(p.Name) + "'" +
+				textfile.Hint(p.Name))
 		case e.Flags.Has(Immutable):
 			return nil, setError(p.Name, reason("can't set immutable config"))
 		case e.Flags.Has(Protected) && !c.EnableProtectedConfigs.Allows(o.Local):

@@ -65,26 +65,33 @@ func ParseFlags(body []byte) (flags Flags, length int, err error) {
 	if length < 0 {
 		return 0, 0, fmt.Errorf("ERR Invalid script shebang")
 	}
-	list, ok := words.Strings(string(body[:length]))
+	if flags, err = parseShebang(string(body[:length])); err != nil {
+		return 0, 0, fmt.Errorf("%w%s", err, textfile.Hint(body[:length]))
+	}
+	return flags, length, nil
+}
+
+func parseShebang(line string) (flags Flags, err error) {
+	list, ok := words.Strings(line)
 	if !ok || len(list) == 0 {
-		return 0, 0, fmt.Errorf("ERR Invalid engine in script shebang")
+		return 0, fmt.Errorf("ERR Invalid engine in script shebang")
 	}
 	if list[0] != "#!lua" {
-		return 0, 0, fmt.Errorf("ERR Unexpected engine in script shebang: %s%s", list[0], textfile.Hint(list[0]))
+		return 0, fmt.Errorf("ERR Unexpected engine in script shebang: %s", list[0])
 	}
 	flags = Declared
 	for _, word := range list[1:] {
 		names, ok := strings.CutPrefix(word, "flags=")
 		if !ok {
-			return 0, 0, fmt.Errorf("ERR Unknown lua shebang option: %s", word)
+			return 0, fmt.Errorf("ERR Unknown lua shebang option: %s", word)
 		}
 		for name := range strings.SplitSeq(names, ",") {
 			flag := flagByName(name)
 			if flag == 0 && names != "" {
-				return 0, 0, fmt.Errorf("ERR Unexpected flag in script shebang: %s", name)
+				return 0, fmt.Errorf("ERR Unexpected flag in script shebang: %s", name)
 			}
 			flags |= flag
 		}
 	}
-	return flags, length, nil
+	return flags, nil
 }

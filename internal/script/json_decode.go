@@ -6,6 +6,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/script/lua"
 )
 
@@ -113,7 +114,7 @@ func (d *jsonDecoder) fail(expected string) {
 	if d.token == invalidToken {
 		found = d.errMsg
 	}
-	d.c.Fail("Expected %s but found %s at character %d", expected, found, d.begin+1)
+	d.c.Fail("Expected %s but found %s at character %d%s", expected, found, d.begin+1, textfile.Hint(d.in))
 }
 
 // parseValue parses the value that starts at the current token.

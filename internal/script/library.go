@@ -175,14 +175,16 @@ type LoadOptions struct {
 // either e.Libraries or a set from NewLibraries. The text of a returned error is sent to the client unchanged.
 func (e *Engine) LoadLibrary(libs *Libraries, code string, o LoadOptions) (name string, err error) {
 	name, language, body, err := parseHeader(code)
+	switch {
+	case err != nil:
+	case !validName(name):
+		err = errors.New(errBadName)
+	case !strings.EqualFold(language, EngineName):
+		err = fmt.Errorf("ERR Engine '%s' not found", language)
+	}
 	if err != nil {
-		return "", err
-	}
-	if !validName(name) {
-		return "", errors.New(errBadName)
-	}
-	if !strings.EqualFold(language, EngineName) {
-		return "", fmt.Errorf("ERR Engine '%s' not found", language)
+		header, _, _ := strings.Cut(code, "\n")
+		return "", fmt.Errorf("%w%s", err, textfile.Hint(header))
 	}
 	old := libs.libraries[name]
 	if old != nil && !o.Replace {
@@ -235,7 +237,7 @@ func LibraryName(code string) string {
 // newline that ends the shebang line, so that its line numbers match the original code.
 func parseHeader(code string) (name, language, body string, err error) {
 	if !strings.HasPrefix(code, "#!") {
-		return "", "", "", errors.New("ERR Missing library metadata" + textfile.Hint(code))
+		return "", "", "", errors.New("ERR Missing library metadata")
 	}
 	end := strings.IndexByte(code, '\n')
 	if end < 0 {
@@ -295,7 +297,7 @@ func (m *vm) setVisibleGlobals(globals *lua.Table) {
 func (m *vm) load(l *loadContext, body string) error {
 	p, err := lua.Compile(body, "@user_function")
 	if err != nil {
-		return fmt.Errorf("ERR Error compiling function: %w", err)
+		return fmt.Errorf("ERR Error compiling function: %w%s", err, textfile.Hint(body))
 	}
 	l.lib.size = int64(p.Size())
 	globals, collate := m.loadGlobals, m.Collate

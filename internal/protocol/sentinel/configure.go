@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"vermilion/internal/base/textfile"
 	"vermilion/internal/config"
 )
 
@@ -212,7 +213,8 @@ func (s *Sentinel) Load(lines []config.Directive) error {
 				continue
 			}
 			if err := s.loadLine(d, line.Words[2:]); err != nil {
-				return &config.FileError{Line: line.Line, Text: line.Text, Reason: err.Error()}
+				reason := err.Error() + textfile.LineHint(line.Text)
+				return &config.FileError{Line: line.Line, Text: line.Text, Reason: reason}
 			}
 		}
 	}

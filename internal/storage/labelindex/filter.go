@@ -2,8 +2,11 @@ package labelindex
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
+
+	"vermilion/internal/base/textfile"
 )
 
 // Filter is a conjunction of matchers.
@@ -37,7 +40,7 @@ func ParseFilter(expressions [][]byte) (Filter, error) {
 	for i, text := range expressions {
 		m, ok := parseMatcher(string(text))
 		if !ok {
-			return nil, errSyntax
+			return nil, fmt.Errorf("%w%s", errSyntax, textfile.Hint(text))
 		}
 		f[i] = m
 	}
