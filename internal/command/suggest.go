@@ -70,6 +70,11 @@ func sugAdd(c *Ctx) {
 		e = c.DB.Add(c.W, c.Keys[0], entry.Suggestions, entry.Native, types.NewObject(a, suggest.EmptySize))
 	}
 	ed := c.editSuggestions(e)
+	if added := float32(score); increment && math.IsInf(float64(added), 0) && !c.isReplayed() &&
+		ed.Len() > 0 && ed.Score(c.Args[2]) == -added {
+		c.Error("ERR resulting score is not a number (NaN)")
+		return
+	}
 	grown := ed.Size() + ed.Size()/4 + len(c.Args[2]) + len(payload)
 	needsLargeBlock := grown > keyspace.PinThreshold && grown > len(ed.Dictionary)
 	if (needsLargeBlock && c.ChecksCapacity() && !c.DB.HasCapacity(c.Keys[0], grown)) ||

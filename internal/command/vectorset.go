@@ -136,9 +136,13 @@ func (c *Ctx) parseVector(i int) (v []float32, next int, ok bool) {
 	return v, next, c.checkFinite(v)
 }
 
-// checkFinite reports whether v contains no NaN or infinity. A command from a master cannot be rejected, so in that
-// case checkFinite replaces each NaN or infinity with 0 and returns true.
+// maxVectorNorm limits the length of a client's vector, whose square must fit in a float32.
+const maxVectorNorm = 1e19
+
+// checkFinite reports whether v contains no NaN or infinity, and has a finite norm. A command from a master cannot be
+// rejected, so in that case checkFinite replaces each NaN or infinity with 0 and returns true.
 func (c *Ctx) checkFinite(v []float32) bool {
+	squares := 0.0
 	for j, x := range v {
 		if x-x != 0 {
 			if !c.MustObey {
@@ -146,8 +150,9 @@ func (c *Ctx) checkFinite(v []float32) bool {
 			}
 			v[j] = 0
 		}
+		squares += float64(x) * float64(x)
 	}
-	return true
+	return squares <= maxVectorNorm*maxVectorNorm || c.isReplayed()
 }
 
 // vectorOptions holds the options of VADD.

@@ -40,7 +40,9 @@ func TestResumedVSIMAfterKeyChange(t *testing.T) {
 // TestSimilarToHuge checks that a vector whose norm overflows float32 is equally distant from all vectors.
 func TestSimilarToHuge(t *testing.T) {
 	r := newRunner(t)
+	r.c.MustObey = true
 	r.want("VADD k VALUES 3 3e38 3e38 3e38 huge", ":1|")
+	r.c.MustObey = false
 	r.want("VADD k VALUES 3 1 0 0 other", ":1|")
 	r.want("VSIM k ELE huge WITHSCORES", "*4|$4|huge|$3|0.5|$5|other|$3|0.5|")
 }
@@ -66,4 +68,15 @@ func TestProjectBeforeLock(t *testing.T) {
 	if got := r.do("VEMB", "k", "e"); got != want {
 		t.Errorf("the vector is %q, want %q", got, want)
 	}
+}
+
+func TestVectorWhoseNormOverflowsIsRefused(t *testing.T) {
+	r := newRunner(t)
+	r.want("VADD k VALUES 2 1e18 1e18 large", ":1|")
+	r.want("VADD k VALUES 2 1e20 1e20 huge", "-"+errVectorSpec+"|")
+	r.want("VSIM k VALUES 2 1e20 1e20", "-"+errVectorSpec+"|")
+	r.c.W.ImportSource = true
+	r.want("VADD k VALUES 2 1e20 1e20 imported", ":1|")
+	r.c.MustObey, r.c.W.ImportSource = true, false
+	r.want("VADD k VALUES 2 1e20 1e20 replayed", ":1|")
 }

@@ -274,6 +274,14 @@ func (e *Editor) remove() {
 	e.compact()
 }
 
+// Score returns the score of a string, or 0 if it is not in the dictionary.
+func (e *Editor) Score(text []byte) float32 {
+	if !e.find(text) {
+		return 0
+	}
+	return e.float32At(e.path[len(e.path)-1] + nodeScore)
+}
+
 // find reports whether text is in the dictionary, and records the path to it in e.path.
 func (e *Editor) find(text []byte) bool {
 	node := uint32(root)
