@@ -103,7 +103,7 @@ func TestDirectoryInAnotherFormat(t *testing.T) {
 				t.Errorf("%s: got %v, want a failed start", identity, err)
 			}
 			text, files := host.ReadFile("raft/node.json"), host.Glob("raft/*")
-			if len(files) != 1 || text != identity {
+			if strings.Join(files, " ") != "raft/lock raft/node.json" || text != identity {
 				t.Errorf("%s has become %s, among %v", identity, text, files)
 			}
 		}
