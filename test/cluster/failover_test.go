@@ -49,6 +49,7 @@ func TestShutdownFailover(t *testing.T) {
 	clustertest.Run(t, 3, 1, func(t *testing.T, c *clustertest.Cluster) {
 		old, successor := c.Masters[0], c.Replicas[0]
 		old.Must("SET", "{b}", "1")
+		time.Sleep(2 * time.Second) // otherwise the shutdown first waits for the replica's periodic acknowledgment
 		began := time.Now()
 		if reply, err := old.Do("SHUTDOWN", "FAILOVER"); err == nil {
 			t.Errorf("SHUTDOWN FAILOVER: %s", reply)
