@@ -207,6 +207,9 @@ func readTree(t *testing.T, files fsys.FS, root string) tree {
 	all := tree{}
 	for _, e := range entries {
 		path := filepath.Join(root, e.Name())
+		if e.Name() == "lock" { // it holds no data
+			continue
+		}
 		if !e.IsDir() {
 			content, err := fsys.ReadFile(files, path)
 			must(t, err)
