@@ -204,8 +204,9 @@ func (p *Persistence) SaveNow(w *keyspace.Worker) error {
 		p.log.Warningf("Not saving the DB: %v", errUncommitted)
 		return errUncommitted
 	}
+	hadJournal := p.journal.writer.Load() != nil || p.journalIsClosing()
 	point, err := p.writeRDB(w)
-	if p.freeJournal(err, false) {
+	if p.freeJournal(err, hadJournal) {
 		point, err = p.writeRDB(w)
 	}
 	if err != nil {
