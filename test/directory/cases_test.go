@@ -166,9 +166,9 @@ func TestKeptFilesAreCountedAndBounded(t *testing.T) {
 			restoreAfter(strings.Repeat(fmt.Sprint("next", i), 10_000))
 		}
 		kept := s.Glob("dump.rdb.journal.[0-9].kept-*")
-		if len(kept) > 3 || !strings.Contains(s.ReadFile(kept[0]), "large") ||
+		if len(kept) > 2 || !strings.Contains(s.ReadFile(kept[0]), "large") ||
 			!strings.Contains(s.ReadFile(kept[len(kept)-1]), "next5") {
-			s.t.Errorf("the files are %q, want at most three, with the first and the last", kept)
+			s.t.Errorf("the files are %q, want the first and the last", kept)
 		}
 	})
 }

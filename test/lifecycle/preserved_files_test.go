@@ -75,12 +75,12 @@ func TestKeptFilesAreNotOverwritten(t *testing.T) {
 	s.fill()
 	c := s.client()
 	defer c.Close()
-	for range 3 {
+	for range 2 {
 		s.restore(backup)
 		c.Must(t, "SAVE")
 	}
-	if found, _ := filepath.Glob(filepath.Join(s.dir, "dump.rdb.kept-*")); len(found) != 3 {
-		t.Errorf("3 files were restored, and kept are %q", found)
+	if found, _ := filepath.Glob(filepath.Join(s.dir, "dump.rdb.kept-*")); len(found) != 2 {
+		t.Errorf("2 files were restored, and kept are %q", found)
 	}
 }
 
@@ -119,7 +119,7 @@ func TestAppendOnlyFileThatWasNotLoadedIsKept(t *testing.T) {
 func TestKeptNamesDiffer(t *testing.T) {
 	s := populated(t)
 	s.args = nil
-	const times = 3
+	const times = 2
 	for range times + 1 {
 		s.start()
 		c := s.client()

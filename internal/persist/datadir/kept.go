@@ -21,7 +21,7 @@ import (
 
 // maxKeptFactor bounds the kept files: together they take at most this many times the space of the largest set. A bound
 // on their number would let a few small journals push out the only copy of a dataset.
-const maxKeptFactor = 3
+const maxKeptFactor = 2
 
 // keptName matches what follows the name of the RDB file or of the AOF's directory. The group is the time. The copies
 // that version 0.1.0 has named "resync" are counted, but not deleted.
