@@ -17,6 +17,7 @@ const (
 type evidence struct {
 	*record
 	listing
+	appendOnly bool
 }
 
 // isCopy reports whether the record has been copied, and with it presumably the whole directory.
@@ -37,8 +38,8 @@ func (e evidence) compare(f file, recorded identity) []fate {
 	// A power failure can take the modification time back, but only writing advances it.
 	case f.ModTime <= recorded.ModTime, own.ModTime > e.ModTime, f.isTouched():
 		return []fate{unchanged}
-	// It has been overwritten with the same bytes, or by touch -m. That is too little to give up a later AOF.
-	case f.isOverwritten() && (e.NextRDB.Order != AOFIsLater || e.hasBase):
+	// It has been overwritten with the same bytes, or by touch -m. That is too little to give up the AOF in use.
+	case f.isOverwritten() && (!e.appendOnly || e.NextRDB.Order != AOFIsLater || e.hasBase):
 		return []fate{placed}
 	}
 	return []fate{unchanged, placed}

@@ -55,7 +55,7 @@ type Plan struct {
 // decide returns the plan for a start. If the evidence does not tell what the operator wants, it returns a plan for
 // each choice.
 func decide(r record, l listing, s Settings) (choices []Plan) {
-	e := evidence{&r, l}
+	e := evidence{&r, l, s.AppendOnly}
 	isOwnAOF := s.AppendOnly && l.aof.exists && (l.preloadIsAOF || l.aof.origin == s.Preload)
 	if s.Preload != "" && !isOwnAOF {
 		return []Plan{e.withReplicas(Plan{Start: Restored, Source: FromPreload, KeepsRDB: !l.preloadIsRDB})}
