@@ -65,7 +65,8 @@ type recent struct {
 	known    snapshot // the last that the server has recorded
 	tampered bool     // a file has been put in place or removed
 	isPlaced bool     // dump.rdb has been put in place
-	// isAmbiguous is set once a touched or overwritten dump.rdb has been read, after which both look the same.
+	// isAmbiguous is set once a touched or overwritten dump.rdb has been read, after which both look the same. It
+	// is also set if unpacking leaves an AOF over, which looks like one that was moved in.
 	isAmbiguous bool
 	isTouched   bool
 	isUnpacked  bool
@@ -173,7 +174,7 @@ func (m *model) apply(a action) {
 	case unpack:
 		aof, hasAOF := d.aof, d.hasAOF
 		if *d = m.archive; !d.hasAOF && hasAOF {
-			d.aof, d.hasAOF, d.wanted = aof, true, theSnapshot
+			d.aof, d.hasAOF, d.wanted, d.isAmbiguous = aof, true, theSnapshot, true
 		}
 		d.tampered, d.isUnpacked = true, true
 	case touch:
