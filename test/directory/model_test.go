@@ -66,8 +66,9 @@ type recent struct {
 	tampered bool     // a file has been put in place or removed
 	isPlaced bool     // dump.rdb has been put in place
 	// isAmbiguous is set once a touched or overwritten dump.rdb has been read, after which both look the same. It
-	// is also set if unpacking leaves an AOF over, which looks like one that was moved in.
+	// is also set by chmod of an AOF that unpacking has left over, which then looks like one that was moved in.
 	isAmbiguous bool
+	hasOldAOF   bool // unpacking has left it over
 	isTouched   bool
 	isUnpacked  bool
 }
@@ -174,9 +175,11 @@ func (m *model) apply(a action) {
 	case unpack:
 		aof, hasAOF := d.aof, d.hasAOF
 		if *d = m.archive; !d.hasAOF && hasAOF {
-			d.aof, d.hasAOF, d.wanted, d.isAmbiguous = aof, true, theSnapshot, true
+			d.aof, d.hasAOF, d.wanted, d.hasOldAOF = aof, true, theSnapshot, true
 		}
 		d.tampered, d.isUnpacked = true, true
+	case chmod:
+		d.isAmbiguous = d.isAmbiguous || d.hasOldAOF
 	case touch:
 		d.isTouched = !m.isRunning
 	case backUp, pack:

@@ -55,7 +55,7 @@ func (d *Dir) noticef(format string, args ...any) { d.aof.Logf(logfile.Notice, f
 // IsClaimed reports whether this server keeps the record. It does not wait for the disk.
 func (d *Dir) IsClaimed() bool { return d.claimed.Load() }
 
-// Claim makes sure that this server is the one that keeps the record, and sets aside a journal that is not its own. It
+// Claim makes sure that this server is the one that writes the record, and keeps a journal that is not its own. It
 // returns fsys.ErrLocked if another server keeps the record.
 func (d *Dir) Claim() error {
 	if d.writesJournal.Load() {
@@ -76,7 +76,7 @@ func (d *Dir) claim() error {
 	if !d.ownsJournal {
 		_ = d.Settle(0, endOfJournal) // otherwise the rings are kept too
 		paths, err := d.List(0, endOfJournal)
-		if err = errors.Join(err, d.setAside(notContinued, d.FS.Rename, paths...)); err != nil {
+		if err = errors.Join(err, d.keepFiles(notContinued, d.FS.Rename, paths...)); err != nil {
 			return err
 		}
 		d.record.setRDB(entry{identify(d.FS, d.RDB).identity, Snapshot{Order: d.record.RDB.Order}})
@@ -159,7 +159,7 @@ func (d *Dir) Install(temp string, s Snapshot, rename func() error) (recordErr, 
 	}
 	r, next := &d.record, identify(d.FS, temp).identity
 	if old := identify(d.FS, d.RDB); old.Size != 0 && !old.matches(d.own) {
-		if err := d.setAside("may have data that this server lacks", d.link, d.RDB); err != nil {
+		if err := d.keepFiles("may have data that this server lacks", d.link, d.RDB); err != nil {
 			return recordErr, fmt.Errorf("keeping the file %s, which this server has not loaded: %w", d.RDB, err)
 		}
 	}

@@ -81,6 +81,9 @@ func (e evidence) rdbFates(aofIsUnchanged bool) (entry, []fate) {
 func (e evidence) aofFates() []fate {
 	switch isGrowing := e.AOF.Size == growing; {
 	case e.AOF == aofFiles{} && e.Version != 0 && e.aof.exists && e.isCopy() && e.isLeftOver(e.aof.first):
+		if e.aof.changed != 0 && e.aof.changed < e.listing.record.arrival() { // it has not been moved in since
+			return []fate{stray}
+		}
 		return []fate{unknown, stray}
 	case e.AOF == aofFiles{}:
 		return []fate{unknown}

@@ -79,9 +79,9 @@ func (d *Dir) nextKeptTime() int64 {
 	return at
 }
 
-// setAside keeps files, by calling give with their old and new paths. why completes a sentence about each of them. The
+// keepFiles keeps files, by calling give with their old and new paths. why completes a sentence about each of them. The
 // caller must hold mu.
-func (d *Dir) setAside(why string, give func(path, kept string) error, paths ...string) error {
+func (d *Dir) keepFiles(why string, give func(path, kept string) error, paths ...string) error {
 	if len(paths) == 0 {
 		return nil
 	}
@@ -95,9 +95,9 @@ func (d *Dir) setAside(why string, give func(path, kept string) error, paths ...
 	return d.finishKeeping(0)
 }
 
-// setAsideAOF is setAside for the files of aof.List, which go into a new directory. So does the single file of a Redis
+// keepAOF is keepFiles for the files of aof.List, which go into a new directory. So does the single file of a Redis
 // before 7.0.
-func (d *Dir) setAsideAOF(why string, give func(path, kept string) error, paths []string) error {
+func (d *Dir) keepAOF(why string, give func(path, kept string) error, paths []string) error {
 	single := filepath.Join(d.aof.Dir, d.aof.FileName)
 	hasSingle := fsys.IsRegular(d.FS, single) &&
 		!slices.Contains(paths, filepath.Join(d.aof.Dir, d.aof.DirName, d.aof.FileName))
@@ -138,7 +138,7 @@ func (d *Dir) SupersedeAOF(set *aof.Set) {
 	set.Supersede(paths, func() error {
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		return d.setAsideAOF("has not been loaded by this server", d.link, paths)
+		return d.keepAOF("has not been loaded by this server", d.link, paths)
 	})
 }
 

@@ -4,6 +4,7 @@ import (
 	"hash/crc64"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 
 	"vermilion/internal/base/fsys"
@@ -28,6 +29,7 @@ type aofListing struct {
 	first     file  // the base file
 	size      int64 // of the other files
 	lastWrite int64
+	changed   int64 // of the directory; see fsys.Times
 	origin    string // see aof.Set.Origin
 }
 
@@ -66,7 +68,7 @@ func (d *Dir) list(own file, preload string) listing {
 	quiet.Logf = func(logfile.Level, string, ...any) {} // a damaged AOF is no obstacle to preload-file
 	if set, err := aof.OpenSet(quiet); err == nil && set.Exists() {
 		l.aof = listAOF(d.FS, set.Paths())
-		l.aof.origin = set.Origin()
+		l.aof.origin, l.aof.changed = set.Origin(), d.FS.Times(filepath.Dir(aof.ManifestPath(d.aof))).Changed
 	}
 	return l
 }

@@ -45,8 +45,8 @@ type Plan struct {
 
 	Snapshot        // how the snapshot continues, and how it relates to the AOF
 	UsesBase bool   // the journal's own base is loaded in place of the RDB file
-	SkipsRDB bool   // the journal continues no file, so the RDB file is set aside at once
-	KeepsRDB bool   // the dataset may lack the data of the RDB file, so the first save sets that aside
+	SkipsRDB bool   // the journal continues no file, so the RDB file is kept at once
+	KeepsRDB bool   // the dataset may lack the data of the RDB file, so the first save keeps that
 	LastPart int64  // of those that may be replayed
 	Replicas int    // the largest number that the server had at once as a master
 	ServedID string // the replication ID that they followed

@@ -113,3 +113,15 @@ func TestFileInACopyWithoutSnapshot(t *testing.T) {
 		}
 	}
 }
+
+func TestAOFInACopyWithoutOne(t *testing.T) {
+	for changed, want := range map[int64][]Source{50: {FromJournal}, 300: {FromAOF, FromJournal}} {
+		r, l := crashed(false)
+		l.record, l.rdb = writtenAt(200, 0), writtenAt(200, 1)
+		l.aof = aofListing{exists: true, first: writtenAt(50, 2), changed: at(changed)}
+		plans := decide(r, l, Settings{AppendOnly: true})
+		if !slices.EqualFunc(plans, want, func(p Plan, s Source) bool { return p.Source == s }) {
+			t.Errorf("changed at %d: got %+v", changed, plans)
+		}
+	}
+}

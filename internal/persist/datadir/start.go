@@ -132,7 +132,7 @@ func (d *Dir) Begin(p Plan, replayed []journal.Part, keepsReplicas bool) error {
 	}
 	d.removeTemporaryFiles()
 	if p.SkipsRDB {
-		if err := d.setAside("does not belong to the copy of the directory", d.FS.Rename, d.RDB); err != nil {
+		if err := d.keepFiles("does not belong to the copy of the directory", d.FS.Rename, d.RDB); err != nil {
 			return err
 		}
 		rdb = identity{}
@@ -162,7 +162,7 @@ func (d *Dir) tidyJournal(p Plan, replayed []journal.Part) error {
 	for _, part := range replayed {
 		if part.Damaged {
 			why := fmt.Sprintf("is damaged after %d bytes, so the rest was not replayed", part.Size)
-			if err := d.setAside(why, d.FS.Link, d.Path(part.Number)); err != nil {
+			if err := d.keepFiles(why, d.FS.Link, d.Path(part.Number)); err != nil {
 				d.warnf("%s %s. It can't be kept beyond the next snapshot: %v", d.Path(part.Number), why, err)
 			}
 		}
@@ -170,7 +170,7 @@ func (d *Dir) tidyJournal(p Plan, replayed []journal.Part) error {
 	paths, err := d.List(d.record.LastPart+1, endOfJournal)
 	paths = slices.DeleteFunc(paths, func(path string) bool { return p.UsesBase && path == d.BasePath(p.Journal.Part) })
 	if err == nil {
-		err = d.setAside(notContinued, d.FS.Rename, paths...)
+		err = d.keepFiles(notContinued, d.FS.Rename, paths...)
 	}
 	d.ownsJournal = err == nil
 	return err
@@ -217,7 +217,7 @@ func isOtherProcess(id string) bool {
 	return !errors.Is(process.Signal(syscall.Signal(0)), os.ErrProcessDone)
 }
 
-// JoinGroup sets aside the files from the time before the server joined a Raft group: its AOF, its journal and, if
+// JoinGroup keeps the files from the time before the server joined a Raft group: its AOF, its journal and, if
 // withRDB is set, its RDB file. The group's data supersedes them, but a server that leaves the group would load them.
 // From then on, the record only tells the server's own RDB file from another.
 func (d *Dir) JoinGroup(s Settings, withRDB bool) error {
@@ -240,9 +240,9 @@ func (d *Dir) JoinGroup(s Settings, withRDB bool) error {
 	if withRDB && rdb.exists() {
 		paths, rdb = append(paths, d.RDB), identity{}
 	}
-	err = errors.Join(err, d.setAside(why, d.FS.Rename, paths...))
+	err = errors.Join(err, d.keepFiles(why, d.FS.Rename, paths...))
 	if s.AppendOnly || r.AOF != (aofFiles{}) { // otherwise it may be that of another server
-		err = errors.Join(err, d.setAsideAOF(why, d.FS.Rename, aof.List(d.aof)))
+		err = errors.Join(err, d.keepAOF(why, d.FS.Rename, aof.List(d.aof)))
 		_ = d.FS.Remove(filepath.Join(d.aof.Dir, d.aof.DirName)) // unless it holds other files
 	}
 	if err != nil {

@@ -383,7 +383,7 @@ func (f *FS) Times(name string) fsys.Times {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	_, _, n, err := f.find(name)
-	if err != nil || n == nil || n.dir {
+	if err != nil || n == nil {
 		return fsys.Times{}
 	}
 	return fsys.Times{Born: n.born.UnixNano(), Accessed: n.accessed.UnixNano(), Changed: n.changed.UnixNano()}
