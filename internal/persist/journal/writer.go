@@ -54,7 +54,7 @@ type Writer struct {
 	queue   queue      // begins at the end of what has been written
 	cuts    []int64    // the positions at which further parts begin
 	due     int64      // the writing goroutine does not rest before this position
-	paused  []func()   // see AwaitRoom
+	paused  []func()   // see WhenCaughtUp
 	stall   stall
 	disk    disk
 	closing bool
@@ -196,11 +196,11 @@ func (w *Writer) SetMaxBacklog(bytes int64) { w.limit.Store(max(bytes, ringSize)
 // Memory returns the bytes of the backlog beyond the few that any Writer needs.
 func (w *Writer) Memory() int64 { return max(0, w.backlog.Load()-ringSize) }
 
-// IsBehind reports whether writers should call AwaitRoom, so that Append will not have to wait.
+// IsBehind reports whether writers should call WhenCaughtUp, so that Append will not have to wait.
 func (w *Writer) IsBehind() bool { return w.backlog.Load() > w.limit.Load()/2 && !w.isWaived.Load() }
 
-// AwaitRoom calls resume, on any goroutine, once IsBehind is false. resume must not block.
-func (w *Writer) AwaitRoom(resume func()) {
+// WhenCaughtUp calls resume, on any goroutine, once IsBehind is false. resume must not block.
+func (w *Writer) WhenCaughtUp(resume func()) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.paused = append(w.paused, resume)

@@ -27,7 +27,7 @@ const (
 	QuietAfter = 1600 * time.Millisecond
 	// settleTime is how long voters that can be heard get to name a successor. Sentinels do so every two seconds.
 	settleTime = 3 * time.Second
-	// redialTime is how long a peer that has closed its connection during a doubt may take to open a new one. A
+	// redialTime is how long a peer that has closed its connection during a hold may take to open a new one. A
 	// Sentinel begins a new attempt every 15 seconds.
 	redialTime = 20 * time.Second
 	// configTime is how long a configuration counts although the Sentinels announce only older ones, as after a reset.
@@ -73,10 +73,10 @@ type config struct {
 
 // A Watch follows the peers of one master. The zero value holds nothing.
 type Watch struct {
-	doubt    Reason        // None, Stall or Silence
-	since    time.Duration // when the doubt began
-	lastSign time.Duration // when its reason was last present
-	named    bool          // a successor has been named
+	suspected Reason        // None, Stall or Silence
+	since     time.Duration // when the hold for it began
+	lastSign  time.Duration // when its reason was last present
+	named     bool          // a successor has been named
 
 	stalled bool          // a stall has ended since the last Update
 	awake   time.Duration // when the last stall ended
@@ -89,12 +89,12 @@ func (w *Watch) Reason() Reason {
 	if w.named {
 		return Successor
 	}
-	return w.doubt
+	return w.suspected
 }
 
 // Reset declares that the server has not been replaced, whatever it has heard or missed so far.
 func (w *Watch) Reset(now time.Duration) {
-	w.doubt, w.named, w.stalled, w.resetAt = None, false, false, now
+	w.suspected, w.named, w.stalled, w.resetAt = None, false, false, now
 	for name, c := range w.configs {
 		c.changed = false
 		w.configs[name] = c
@@ -140,22 +140,22 @@ func (w *Watch) Update(now time.Duration, replicas []Replica, voters []Peer) (as
 	w.named = w.hasSuccessor(now, replicas)
 	stalled := w.stalled && len(voters) != 0 && slices.ContainsFunc(replicas, w.counts)
 	w.stalled = false
-	if w.doubt != None && !stalled && w.isConfirmed(replicas) {
-		w.doubt = None
+	if w.suspected != None && !stalled && w.isConfirmed(replicas) {
+		w.suspected = None
 	}
 	cutOff := w.isCutOff(now, replicas, voters)
 	if !stalled && !cutOff {
 		if now-w.lastSign >= settleTime {
-			w.doubt = None
+			w.suspected = None
 		}
 		return false
 	}
-	ask = stalled || w.doubt == None
-	if w.doubt == None {
-		w.doubt, w.since = Stall, now
+	ask = stalled || w.suspected == None
+	if w.suspected == None {
+		w.suspected, w.since = Stall, now
 	}
 	if cutOff {
-		w.doubt = Silence
+		w.suspected = Silence
 	}
 	w.lastSign = now
 	return ask
@@ -163,7 +163,7 @@ func (w *Watch) Update(now time.Duration, replicas []Replica, voters []Peer) (as
 
 // counts reports whether a replica may be, or may have become, a successor without the master's knowledge.
 func (w *Watch) counts(r Replica) bool {
-	return r.Heard > w.resetAt && (r.Ended == 0 || (w.doubt != None && r.Ended >= w.since))
+	return r.Heard > w.resetAt && (r.Ended == 0 || (w.suspected != None && r.Ended >= w.since))
 }
 
 func (w *Watch) isConfirmed(replicas []Replica) bool {
@@ -174,12 +174,12 @@ func (w *Watch) isConfirmed(replicas []Replica) bool {
 // during a stall or a partition, or with the old data that arrives after one.
 func (w *Watch) lacks(now time.Duration, p Peer, after time.Duration) bool {
 	if p.Ended != 0 {
-		return w.doubt != None && p.Ended >= w.since && (!p.HungUp || now-p.Ended < redialTime)
+		return w.suspected != None && p.Ended >= w.since && (!p.HungUp || now-p.Ended < redialTime)
 	}
 	return now-max(p.Heard, w.awake) >= after
 }
 
-// misses is like lacks, for a replica. One that leaves during a doubt stays missing, because a promoted one leaves too.
+// misses is like lacks, for a replica. One that leaves during a hold stays missing, because a promoted one leaves too.
 func (w *Watch) misses(now time.Duration, r Replica, after time.Duration) bool {
 	return w.counts(r) && (r.Ended != 0 || w.lacks(now, r.Peer, after))
 }

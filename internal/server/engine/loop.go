@@ -492,7 +492,7 @@ func (l *Loop) applyBackpressure(s *Session, wrote bool) {
 	case wrote && w.Space().SnapshotOverloaded(l.Engine.snapshotBudget):
 		w.Space().AwaitSnapshot(l.Engine.snapshotBudget(), s.await(forWork))
 	case wrote && l.Engine.journalIsBehind():
-		l.Engine.Changes.JournalWriter().AwaitRoom(s.await(forWork))
+		l.Engine.Changes.JournalWriter().WhenCaughtUp(s.await(forWork))
 	default:
 		s.pauseForOutput()
 	}
