@@ -5,8 +5,9 @@ package memory
 // its resident memory. It releases all that it can, and counts what remains.
 
 var (
-	// residentMargin, a part of the capacity, is for the copies that a large command makes between two checks.
-	residentMargin = allowance{3, 24}
+	// residentMargin, a part of the capacity, is for the copies that a large command makes between two checks: in the
+	// keyspace, for the replicas and for the journal.
+	residentMargin = allowance{3, 36}
 	// releaseStep, also a part of the capacity, is the growth after which releasing memory is worth another try.
 	releaseStep = allowance{1, 2}
 )

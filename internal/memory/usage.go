@@ -81,9 +81,10 @@ func (u Usage) MayReceive(size int64) bool {
 
 // Disconnects reports whether a client with large buffers must go, which is so only if the process is in danger.
 // reading is the size of the replies that the client is busy reading. They are no danger, because their memory has been
-// spent already, and they cannot grow while the client is paused.
+// spent already, and they cannot grow while the client is paused. A slow replica goes first, because it loses nothing.
 func (u Usage) Disconnects(reading int64) bool {
 	u.Bytes[Clients] -= reading
+	u.Bytes[Replicas] -= u.beyondAllowance(Replicas)
 	return u.Endangers(Clients)
 }
 

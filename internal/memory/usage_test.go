@@ -64,14 +64,15 @@ func TestDisconnects(t *testing.T) {
 		reading int64
 		want    bool
 	}{
-		"within the allowance":     {usage(tightCache, 100, 15, 40, 0), 0, false},
-		"the capacity is unknown":  {usage(cache, 100, 500, 0, 0), 0, false},
-		"the capacity has room":    {usage(roomyCache, 100, 500, 0, 0), 0, false},
-		"a cache has made room":    {usage(tightShared, 50, 66, 0, 0), 0, false},
-		"writes are refused first": {usage(inContainer, 80, 25, 0, 0), 0, false},
-		"reads one large reply":    {usage(inContainer, 80, 50, 0, 0), 49 * mib, false},
-		"one of two such readers":  {usage(inContainer, 80, 99, 0, 0), 49 * mib, true},
-		"the process is in danger": {usage(tightStore, 100, 50, 0, 0), 0, true},
+		"within the allowance":      {usage(tightCache, 100, 15, 40, 0), 0, false},
+		"the capacity is unknown":   {usage(cache, 100, 500, 0, 0), 0, false},
+		"the capacity has room":     {usage(roomyCache, 100, 500, 0, 0), 0, false},
+		"a cache has made room":     {usage(tightShared, 50, 66, 0, 0), 0, false},
+		"writes are refused first":  {usage(inContainer, 80, 25, 0, 0), 0, false},
+		"reads one large reply":     {usage(inContainer, 80, 50, 0, 0), 49 * mib, false},
+		"one of two such readers":   {usage(inContainer, 80, 99, 0, 0), 49 * mib, true},
+		"a slow replica goes first": {usage(tightStore, 80, 25, 0, 60), 0, false},
+		"the process is in danger":  {usage(tightStore, 100, 50, 0, 0), 0, true},
 	} {
 		if got := c.usage.Disconnects(c.reading); got != c.want {
 			t.Errorf("%s: %t, want %t", name, got, c.want)
@@ -110,7 +111,7 @@ func TestImplicitLimit(t *testing.T) {
 }
 
 func TestGauge(t *testing.T) {
-	g := Gauge{Capacity: 200 * mib} // resident memory should stay below 170 MiB
+	g := Gauge{Capacity: 212 * mib} // resident memory should stay below 170 MiB
 	u := usage(tightCache, 100, 0, 0, 30)
 	if g.Observe(169*mib) || !g.Observe(171*mib) || u.Endangers(Replicas) {
 		t.Fatal("the bound is wrong")

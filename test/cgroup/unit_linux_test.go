@@ -3,6 +3,7 @@ package cgroup
 import (
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"vermilion/internal/memory"
@@ -44,5 +45,37 @@ func TestLargeUnits(t *testing.T) {
 				t.Errorf("the journal has stopped:\n%s", s.Log.Tail())
 			}
 		})
+	}
+}
+
+// TestLargeValuesBesideAStalledReplica lets the buffer of a replica take the process close to its capacity again and
+// again, while two event loops receive large values.
+func TestLargeValuesBesideAStalledReplica(t *testing.T) {
+	const maxmemory, writers, rounds = 128 * mib, 4, 50
+	capacity := memory.NewLimit(memory.Settings{Maxmemory: maxmemory}).Needed()
+	s := newGroup(t, capacity).start(t, "--maxmemory", strconv.Itoa(maxmemory), "--io-threads", "2",
+		"--rdbcompression", "no")
+	s.Client(t).Must(t, "DEBUG", "POPULATE", "5000", "key", "10000")
+	large := strings.Repeat("x", 12*mib)
+	var running sync.WaitGroup
+	for i := range writers {
+		c := s.Client(t)
+		running.Go(func() {
+			for range rounds {
+				if _, err := c.Do("SET", "large"+strconv.Itoa(i), large); err != nil { // the reply may be OOM
+					t.Error(err)
+					return
+				}
+				if i == 0 && c.InfoInt(t, "connected_slaves") == 0 {
+					_ = s.Client(t).Send("PSYNC", "?", "-1") // the next write notices a failure
+				}
+			}
+		})
+	}
+	running.Wait()
+	peak, _ := s.PeakRSS() // a server that was killed has failed the test already
+	t.Logf("%d of %d MiB were resident", peak/mib, capacity/mib)
+	if s.Client(t).InfoInt(t, "client_output_buffer_limit_disconnections") == 0 {
+		t.Error("no replica has been disconnected")
 	}
 }

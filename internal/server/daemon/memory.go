@@ -102,7 +102,7 @@ func (c *capacity) warn(now time.Time) {
 	limit := c.srv.Limit()
 	if limit != c.checked && !limit.Fits(c.bytes) {
 		c.log.Warningf("WARNING: This maxmemory needs %d MiB, but the machine or cgroup has %d MiB. The kernel may "+
-			"kill the server when it is full.", limit.Needed()>>20, c.bytes>>20)
+			"kill the server when it is full.", (limit.Needed()-1)>>20+1, c.bytes>>20)
 	}
 	c.checked = limit
 	if c.srv.Counters.RefusedNearCapacity.Swap(false) && now.Sub(c.warnedAt) >= interval {
