@@ -19,3 +19,15 @@ func syncData(f *os.File) error {
 		}
 	}
 }
+
+// DropCache takes the synced pages of a growing file out of the page cache, if it can. The next writes then reuse that
+// memory, which is cheaper than fresh pages. It is for a file that is rarely read.
+func DropCache(f File) {
+	// The last page stays, or the next write would have to read it.
+	const largestPage = 2 << 20
+	if own, ok := f.(*file); ok {
+		if info, err := own.Stat(); err == nil && info.Size() > largestPage {
+			_ = unix.Fadvise(int(own.Fd()), 0, (info.Size()-1)&^(largestPage-1), unix.FADV_DONTNEED) // it is only advice
+		}
+	}
+}

@@ -173,6 +173,7 @@ func (w *Writer) runSyncing() {
 		for _, file := range files {
 			if err == nil { // a failed sync is never retried
 				err = file.Sync()
+				fsys.DropCache(file)
 			}
 		}
 		if err == nil && len(files) != 0 && files[len(files)-1] != named {
