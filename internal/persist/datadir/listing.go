@@ -29,7 +29,7 @@ type aofListing struct {
 	first     file  // the base file
 	size      int64 // of the other files
 	lastWrite int64
-	changed   int64 // of the directory; see fsys.Times
+	changed   int64  // of the directory; see fsys.Times
 	origin    string // see aof.Set.Origin
 }
 
