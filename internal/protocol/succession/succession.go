@@ -30,6 +30,8 @@ const (
 	// redialTime is how long a peer that has closed its connection during a hold may take to open a new one. A
 	// Sentinel begins a new attempt every 15 seconds.
 	redialTime = 20 * time.Second
+	// memberTime is how long before a silence a Sentinel must have been heard, to count as one of the voters.
+	memberTime = 30 * time.Second
 	// configTime is how long a configuration counts although the Sentinels announce only older ones, as after a reset.
 	configTime = time.Minute
 	maxConfigs = 4096
@@ -79,7 +81,8 @@ type Watch struct {
 	named     bool          // a successor has been named
 
 	stalled bool          // a stall has ended since the last Update
-	awake   time.Duration // when the last stall ended
+	asleep  time.Duration // when the last stall began
+	awake   time.Duration // when it ended
 	resetAt time.Duration
 	configs map[string]config
 }
@@ -102,7 +105,21 @@ func (w *Watch) Reset(now time.Duration) {
 }
 
 // Stalled records the end of a stall. Update must follow before any write.
-func (w *Watch) Stalled(now time.Duration) { w.stalled, w.awake = true, now }
+func (w *Watch) Stalled(now, length time.Duration) {
+	w.stalled, w.asleep, w.awake = true, now-length, now
+}
+
+// Current removes the Sentinels that had left long before the latest one fell silent. Nobody tells a master that a
+// Sentinel has been replaced, but a partition cuts off all its peers at about the same time.
+func (w *Watch) Current(now time.Duration, sentinels []Peer) []Peer {
+	var latest time.Duration
+	for _, p := range sentinels {
+		if w.lacks(now, p, SilentAfter) {
+			latest = max(latest, p.Heard)
+		}
+	}
+	return slices.DeleteFunc(sentinels, func(p Peer) bool { return p.Heard < latest-memberTime })
+}
 
 // Announce records a Sentinel's hello, which gives the address of the master with a name. It reports whether that
 // configuration has replaced another.
@@ -138,7 +155,7 @@ func (w *Watch) MissesReplica(now time.Duration, replicas []Replica) bool {
 // ask the replicas for an acknowledgment that they cannot have sent yet.
 func (w *Watch) Update(now time.Duration, replicas []Replica, voters []Peer) (ask bool) {
 	w.named = w.hasSuccessor(now, replicas)
-	stalled := w.stalled && len(voters) != 0 && slices.ContainsFunc(replicas, w.counts)
+	stalled := w.stalled && len(voters) != 0 && slices.ContainsFunc(replicas, w.awaits)
 	w.stalled = false
 	if w.suspected != None && !stalled && w.isConfirmed(replicas) {
 		w.suspected = None
@@ -166,8 +183,13 @@ func (w *Watch) counts(r Replica) bool {
 	return r.Heard > w.resetAt && (r.Ended == 0 || (w.suspected != None && r.Ended >= w.since))
 }
 
+// awaits reports whether a hold waits for a replica's answer. One for a stall does not if it was silent already.
+func (w *Watch) awaits(r Replica) bool {
+	return w.counts(r) && (w.suspected == Silence || r.Heard > w.asleep-SilentAfter)
+}
+
 func (w *Watch) isConfirmed(replicas []Replica) bool {
-	return !slices.ContainsFunc(replicas, func(r Replica) bool { return w.counts(r) && (!r.Confirmed || r.Ended != 0) })
+	return !slices.ContainsFunc(replicas, func(r Replica) bool { return w.awaits(r) && (!r.Confirmed || r.Ended != 0) })
 }
 
 // lacks reports whether a peer has been silent for the given time. The end of a connection is no answer if it comes

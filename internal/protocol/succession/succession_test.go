@@ -1,6 +1,7 @@
 package succession
 
 import (
+	"slices"
 	"testing"
 	"time"
 )
@@ -69,7 +70,8 @@ func (s *scene) tick() {
 	if !s.muted[&s.replica.Peer] {
 		s.replica.Heard, s.replica.Confirmed = s.now, true
 	}
-	if replicas := []Replica{s.replica}; !s.IsCalm(s.now, replicas) && s.Update(s.now, replicas, s.voters) {
+	replicas, voters := []Replica{s.replica}, s.Current(s.now, slices.Clone(s.voters))
+	if !s.IsCalm(s.now, replicas) && s.Update(s.now, replicas, voters) {
 		s.replica.Confirmed = false
 	}
 }
@@ -134,7 +136,7 @@ func TestOrdinaryFaultsHoldNothing(t *testing.T) {
 	}{
 		"no Sentinels": {[]string{"a"}, func(s *scene) {
 			s.mute(s.others()...)
-			s.Stalled(s.now)
+			s.Stalled(s.now, 0)
 		}},
 		"two machines":          {[]string{"a", "", "a", "a"}, func(s *scene) { s.mute(s.others()...) }},
 		"all others are killed": {[]string{"a", "b", "c", "d"}, func(s *scene) { s.end(true, s.others()...) }},
@@ -156,11 +158,11 @@ func TestOrdinaryFaultsHoldNothing(t *testing.T) {
 func TestStall(t *testing.T) {
 	s := threeMachines(t)
 	s.now += time.Minute
-	s.Stalled(s.now)
+	s.Stalled(s.now, time.Minute)
 	s.stays(Stall, step)
 	s.stays(None, time.Minute)
 
-	s.Stalled(s.now)
+	s.Stalled(s.now, 0)
 	s.stays(Stall, step)
 	s.end(true, &s.replica.Peer)
 	s.stays(Stall, settleTime-step)
@@ -171,7 +173,7 @@ func TestStall(t *testing.T) {
 func TestStallThatEndsInAPartition(t *testing.T) {
 	s := threeMachines(t)
 	s.mute(s.others()...)
-	s.Stalled(s.now)
+	s.Stalled(s.now, 0)
 	s.stays(Stall, step)
 	s.end(true, &s.replica.Peer)
 	s.stays(Stall, SilentAfter-2*step)
@@ -194,4 +196,28 @@ func TestSuccessor(t *testing.T) {
 	s.stays(Successor, time.Second)
 	s.Announce(s.now, "main", "master:1", 0) // the Sentinels have been set up anew
 	s.stays(None, time.Second)
+}
+
+// Otherwise slow commands could renew the hold for good while one machine is down.
+func TestStallWaitsForNoDeadReplica(t *testing.T) {
+	s := threeMachines(t)
+	s.mute(&s.replica.Peer, &s.voters[1])
+	s.stays(None, 3*time.Second)
+	s.now += 2 * time.Second
+	s.Stalled(s.now, 2*time.Second)
+	s.stays(None, time.Minute)
+}
+
+func TestFormerSentinelsDoNotCount(t *testing.T) {
+	withFormer := func(leave func(*scene, ...*Peer)) *scene {
+		s := newScene(t, "a", "", "a", "b", "old", "older")
+		leave(s, &s.voters[3], &s.voters[4])
+		s.stays(None, time.Minute)
+		return s
+	}
+	s := withFormer((*scene).mute)
+	s.mute(&s.replica.Peer, &s.voters[1]) // one machine fails
+	s.stays(None, time.Hour)
+
+	withFormer(func(s *scene, peers ...*Peer) { s.end(true, peers...) }).cutOff()
 }

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// forgetAfter is how long a peer is remembered after its connection has ended. A Sentinel that is down counts
-	// toward the majority meanwhile, and one that has been removed for good does not count for ever.
+	// forgetAfter is how long a peer is remembered after its connection has ended. A Sentinel may yet name a
+	// replica that has left.
 	forgetAfter = time.Hour
 	maxLinks    = 256 // of each kind
 )

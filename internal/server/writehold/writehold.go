@@ -46,8 +46,8 @@ func New(e *engine.Engine, probe func() (offset int64)) *Hold {
 			e.Cron.Wake() // an idle cron would be late
 		}
 	})
-	e.Hooks.AfterStall = append(e.Hooks.AfterStall, func(*keyspace.Worker, time.Duration) {
-		h.watch.Stalled(h.now())
+	e.Hooks.AfterStall = append(e.Hooks.AfterStall, func(_ *keyspace.Worker, length time.Duration) {
+		h.watch.Stalled(h.now(), length)
 		h.update()
 	})
 	e.Hooks.RoleChanged = append(e.Hooks.RoleChanged, h.Reset)
@@ -130,7 +130,7 @@ func (h *Hold) update() {
 	now := h.now()
 	h.poll(now)
 	replicas := h.replicaPeers()
-	voters := h.sentinelPeers(now)
+	voters := h.watch.Current(now, h.sentinelPeers(now))
 	if h.ClusterVoters != nil {
 		voters = h.ClusterVoters(now, h.watch.MissesReplica(now, replicas))
 	}
