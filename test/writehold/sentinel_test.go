@@ -1,7 +1,10 @@
 package writehold
 
 import (
+	"fmt"
 	"slices"
+	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -129,6 +132,55 @@ func TestNoHoldWithoutSentinels(t *testing.T) {
 		master.Must("SET", "k", "v")
 		if n := w.CountLogged(holding); n != 0 {
 			t.Errorf("writes were held %d times", n)
+		}
+	})
+}
+
+// Clients that write and close at once must not take the connections that readers, Sentinels and the operator need.
+func TestClosedConnectionsLeaveRoom(t *testing.T) {
+	t.Parallel()
+	world.Run(t, func(t *testing.T, w *world.World) {
+		const maxClients = 200
+		set, _ := startSet(t, w, 1, fmt.Sprint("maxclients ", maxClients))
+		master := set.Servers[0]
+		w.Isolate(master)
+		master.AwaitInfo("repl_write_hold", "silence")
+		for range 2 * maxClients {
+			c := master.Client()
+			c.Send("INCR", "hits")
+			c.Close()
+			time.Sleep(100 * time.Millisecond)
+		}
+		master.Client().Must(t, "LLEN", replicated.Key)
+	})
+}
+
+// The input of held clients must stay in their sockets, or it would take the memory that their writes need.
+func TestHeldPipelinesFitIntoMemory(t *testing.T) {
+	t.Parallel()
+	world.Run(t, func(t *testing.T, w *world.World) {
+		const writes = 2000
+		set, _ := startSet(t, w, 1, "maxmemory 8mb")
+		master := set.Servers[0]
+		w.Isolate(master)
+		master.AwaitInfo("repl_write_hold", "silence")
+		c, value := master.Client(), strings.Repeat("x", 10_000)
+		c.Timeout = time.Hour
+		var sending sync.WaitGroup
+		defer sending.Wait()
+		sending.Go(func() {
+			for range writes {
+				c.Send("SET", "k", value)
+			}
+		})
+		time.Sleep(5 * time.Minute)
+		master.Client().Must(t, "REPLICAOF", "NO", "ONE")
+		for i := range writes {
+			if reply, err := c.Read(); err != nil || reply.IsError() {
+				t.Errorf("write %d: %s, %v", i, reply, err)
+				c.Close()
+				return
+			}
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"errors"
 	"slices"
 
 	"vermilion/internal/cmdtable"
@@ -54,7 +55,7 @@ var waits = [...]struct {
 }{
 	forState:  {byRetry, netpoll.LeaveInput, drop, drop},
 	forLog:    {byRetry, netpoll.LeaveInput, unless, unless},
-	forRole:   {byRetry, netpoll.LeaveInput, unless, unless},
+	forRole:   {byRetry, netpoll.EnoughInput, unless, unless},
 	forShare:  {byRetry, netpoll.EnoughInput, run, unless},
 	forCopy:   {byRetry, netpoll.LeaveInput, run, unless},
 	forWork:   {bySignal, netpoll.LeaveInput, run, unless},
@@ -157,11 +158,17 @@ func (e *Engine) RetryPostponed() {
 	}
 }
 
+var errTooManyWaiting = errors.New("closed connections with waiting commands are about to fill maxclients")
+
 // tickWait makes the session retry a postponed command, unless that certainly still has to wait.
 func (s *Session) tickWait() {
 	e := s.Loop.Engine
 	mustWait := e.Pause.Kind != NotPaused || (e.Conditions.Any(ScriptBusy) && !e.Loading())
-	if s.retries() && !mustWait && s.ownCopy() == nil && !s.account.IsQueued() {
+	// A wait may have no end, and those who could end it must still get in.
+	if s.order != nil && s.hangupRule() == unless && e.Ports.Connected.Load() > int64(e.Cfg.Maxclients)/10*9 &&
+		s.order.HasHungUp() {
+		s.Kill(errTooManyWaiting)
+	} else if s.retries() && !mustWait && s.ownCopy() == nil && !s.account.IsQueued() {
 		s.Resume()
 	}
 	// A client that has closed only its sending side must not hold up others for as long as it takes to read.
