@@ -34,6 +34,7 @@ func IsNear(used, capacity int64) bool {
 type Limit struct {
 	bytes    int64 // 0 for none
 	ceiling  int64 // what the measured consumers can use together without being killed; 0 if unknown
+	hard     int64 // for an implicit limit with eviction, the one without; see Usage.FitsWithoutEviction
 	eviction Eviction
 	implicit bool
 }
@@ -49,7 +50,8 @@ func NewLimit(s Settings) Limit {
 		// A cache always fills its limit, so the buffers need their allowances above it, as with maxmemory.
 		bytes := sizingRule.limitWithin(capacity)
 		ceiling := max(capacity-unmeasured.of(bytes), bytes)
-		return Limit{bytes: bytes, ceiling: ceiling, eviction: s.Eviction, implicit: true}
+		hard := NewLimit(Settings{Capacity: s.Capacity, NearCapacity: true}).bytes
+		return Limit{bytes: bytes, ceiling: ceiling, hard: hard, eviction: s.Eviction, implicit: true}
 	default:
 		// Since buffers count toward this limit, only the consumers that are not measured need room above it.
 		bytes := allowance{100 + unmeasured.percent, unmeasured.mib}.limitWithin(capacity)

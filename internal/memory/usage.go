@@ -41,6 +41,10 @@ func (u Usage) Counted() (n int64) {
 // Excess returns the bytes by which the limit is exceeded. It is negative if there is room, or no limit.
 func (u Usage) Excess() int64 { return -u.Limit.Free(u.Counted()) }
 
+// FitsWithoutEviction reports whether a write may run although no key can be evicted for it. Without maxmemory, a
+// policy must not refuse what noeviction would admit.
+func (u Usage) FitsWithoutEviction() bool { return u.total() <= min(u.Limit.hard, u.Limit.ceiling) }
+
 // IsHalfFull reports whether less memory is free than in use.
 func (u Usage) IsHalfFull() bool { return -u.Excess() < u.Counted() }
 

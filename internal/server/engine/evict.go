@@ -75,6 +75,7 @@ func (l *Loop) evict(u memory.Usage, allowed int64, excessBytes func() int64) bo
 	if e := l.Engine; timedOut { // the cron must be able to finish
 		fits = e.Hooks.Compression.CanCompressMore() || (!e.Importing() && e.Space.CanEvict(l.Worker, excessBytes()))
 	}
+	fits = fits || (u.Limit.IsImplicit() && l.Engine.Memory().FitsWithoutEviction())
 	l.Engine.Counters.OverLimit.record(timedOut || !fits)
 	if len(l.Worker.Ready) != 0 {
 		l.Worker.LockAndServe()

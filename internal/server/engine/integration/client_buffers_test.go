@@ -255,6 +255,24 @@ func TestCacheWithoutMaxmemoryEvicts(t *testing.T) {
 	}
 }
 
+func TestPolicyWithoutMaxmemoryRefusesNoEarlier(t *testing.T) {
+	accepted := map[string]int{}
+	for _, policy := range []string{"noeviction", "volatile-lru"} {
+		servertest.Run(t, func(t *testing.T) {
+			const size, capacity = 1 << 20, 100 << 20
+			c := newFullCache(t, cacheValues["string"](size), 1, servertest.WithoutJournal)
+			c.Want("config set maxmemory 0 maxmemory-policy "+policy, "OK")
+			c.setCapacity(capacity)
+			for accepted[policy] < capacity/size && !c.Do("set", strconv.Itoa(accepted[policy]), c.write[1]).IsError() {
+				accepted[policy]++
+			}
+		})
+	}
+	if difference := accepted["noeviction"] - accepted["volatile-lru"]; difference < -1 || difference > 1 {
+		t.Errorf("accepted writes: %v", accepted)
+	}
+}
+
 func TestStalledSnapshotStaysWithinTheCapacity(t *testing.T) {
 	servertest.Run(t, func(t *testing.T) {
 		const values = 64
