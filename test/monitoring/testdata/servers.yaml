@@ -407,6 +407,21 @@ tests:
               summary: Only replicas of shop are running.
               runbook_url: docs/operations/alerts.md#vermilionnomaster
 
+  - name: a master keeps holding its writes, and another one only briefly
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_repl_write_hold{job="shop",instance="a",reason="silence"}', values: _ 1 1 stale}
+      - {series: 'vermilion_repl_write_hold{job="shop",instance="b",reason="none"}', values: 1x3}
+      - {series: 'vermilion_repl_write_hold{job="feeds",instance="c",reason="stall"}', values: _ 1 stale}
+    alert_rule_test:
+      - alertname: VermilionWritesHeld
+        eval_time: 2m
+        exp_alerts:
+          - exp_labels: {job: shop, instance: a, severity: critical}
+            exp_annotations:
+              summary: The master a of shop holds its writes, because it may have been replaced.
+              runbook_url: docs/operations/alerts.md#vermilionwritesheld
+
   - name: a master keeps yielding, and another one is replaced in time
     interval: 1m
     input_series:

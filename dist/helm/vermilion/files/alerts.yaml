@@ -203,6 +203,14 @@ groups:
           summary: "The master {{ $labels.instance }} of {{ $labels.job }} has lost writes, and has not been replaced."
           runbook_url: docs/operations/alerts.md#vermilionmasteryielding
 
+      - alert: VermilionWritesHeld
+        expr: max without (reason) (vermilion_repl_write_hold{job!="",reason!="none"})
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "The master {{ $labels.instance }} of {{ $labels.job }} holds its writes, because it may have been replaced."
+          runbook_url: docs/operations/alerts.md#vermilionwritesheld
+
       - alert: VermilionCopyKept
         expr: vermilion_repl_kept_copies{job!=""} > 0
         labels: {severity: warning}
