@@ -11,6 +11,8 @@ type Config struct {
 	// Results of Load other than parameters.
 
 	ConfigFile string // absolute path of the configuration file; empty for none
+	// the parameters that the command line or standard input sets, so that the file has no effect on them
+	Overridden []string
 	// the command line for restarting the server, with the configuration file's path made absolute
 	ExecArgv   []string
 	Sentinel   bool        // started as a Sentinel, through the program name or --sentinel

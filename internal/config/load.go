@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -158,7 +159,13 @@ func (l *loader) load(cl commandLine) (err error) {
 		}
 	}
 	l.c.overrides = append(l.c.overrides, source{commandLineSource, "\n" + cl.options})
-	return l.parse(append(sources, l.c.overrides...))
+	err = l.parse(append(sources, l.c.overrides...))
+	for _, name := range slices.Sorted(maps.Keys(l.setAt)) {
+		if from := l.setAt[name].source; from == commandLineSource || from == stdinSource {
+			l.c.Overridden = append(l.c.Overridden, name)
+		}
+	}
+	return err
 }
 
 // Reload returns the configuration that Load would return now for the same command line and standard input. It does

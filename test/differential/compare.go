@@ -158,7 +158,7 @@ func names(r oracle.Reply) []string {
 
 // extraInfoFields lists the INFO fields that only Vermilion has; see TestDiffExtraInfoFields.
 var extraInfoFields = strings.Fields(`
-	vermilion_version event_loops_active connected_backups repl_move_notes
+	vermilion_version event_loops_active config_overrides connected_backups repl_move_notes
 	journal_enabled journal_active journal_last_write_status journal_current_size
 	repl_write_hold repl_rollback_state repl_kept_copies repl_kept_copies_bytes
 	compressed_values compressed_values_plain_bytes compressed_values_bytes compression_saved_bytes

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"strconv"
+	"strings"
 	"time"
 
 	"vermilion/internal/base/version"
@@ -54,6 +55,7 @@ func (o *Observer) describeServer(i *infotext.Writer, mode string, port int) {
 	i.Num("lru_clock", int64(keyspace.LRUClock(now.UnixMilli())))
 	i.Word("executable", o.execPath)
 	i.Word("config_file", o.cfg.ConfigFile)
+	i.Word("config_overrides", strings.Join(o.cfg.Overridden, ","))
 	i.Num("io_threads_active", infotext.Flag(o.engine.Poll.Sharing()))
 	i.Num("event_loops_active", int64(o.engine.Poll.Active()))
 	if o.cfg.Compatibility == config.ValkeyCompatible {

@@ -14,7 +14,7 @@ import (
 
 // notCompared lists fields that are newer than the reference server, depend on its build, or exist only in Vermilion.
 var notCompared = strings.Fields(`
-	module io_thread_1 vermilion_version event_loops_active connected_backups repl_move_notes
+	module io_thread_1 vermilion_version event_loops_active config_overrides connected_backups repl_move_notes
 	journal_enabled journal_active journal_last_write_status journal_current_size
 	repl_write_hold repl_rollback_state repl_lineage repl_kept_copies repl_kept_copies_bytes
 	compressed_values compressed_values_plain_bytes compressed_values_bytes compression_saved_bytes
