@@ -308,11 +308,11 @@ func TestLargeElements(t *testing.T) {
 // A displayed value refreshes when another client changes or deletes it.
 func TestValuesRefresh(t *testing.T) {
 	t.Parallel()
-	s := serve(t)
+	s := serveData(t, oracle.Real(t))
 	c := s.Client(t)
 	c.Must(t, "HSET", "user", "name", "Ada")
 	c.Must(t, "SET", "greeting", "hello")
-	p := open(t, s, "#/keys/user")
+	p := s.open(t, "#/keys/user")
 	p.sees("Ada")
 	c.Must(t, "HSET", "user", "name", "Grace")
 	p.sees("Grace")

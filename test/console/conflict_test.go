@@ -90,7 +90,7 @@ func TestConditionUnderWrites(t *testing.T) {
 // Saving a value that another client has changed shows the current value and lets the user decide.
 func TestConcurrentChange(t *testing.T) {
 	t.Parallel()
-	s := serve(t)
+	s := serveData(t, oracle.Real(t))
 	c := s.Client(t)
 	const changed = "The value has changed"
 	is := func(want string, command ...string) {
@@ -100,7 +100,7 @@ func TestConcurrentChange(t *testing.T) {
 		})
 	}
 	c.Must(t, "SET", "greeting", "hello")
-	p := open(t, s, "#/keys/greeting")
+	p := s.open(t, "#/keys/greeting")
 	p.sees("hello")
 	p.fill("textarea", "good evening")
 	c.Must(t, "SET", "greeting", "good morning")
@@ -120,8 +120,8 @@ func TestConcurrentChange(t *testing.T) {
 	p.fill("textarea", "good night")
 	c.Must(t, "DEL", "greeting")
 	p.click("Save")
-	p.sees("The value was deleted")
-	p.click("Show current value")
+	p.sees(keyIsGone)
+	p.click("Refresh")
 	p.sees("This key does not exist")
 
 	c.Must(t, "HSET", "user", "name", "Ada")
@@ -160,7 +160,7 @@ func TestConcurrentChange(t *testing.T) {
 	p.sees("2 elements")
 	c.Must(t, "DEL", "user")
 	p.press("dialog button.danger")
-	p.sees("user was deleted.")
+	p.sees("This key does not exist")
 
 	p.eval(`location.hash = '#/config'; ''`)
 	p.press(`[aria-label="Change timeout"]`)
@@ -184,11 +184,9 @@ func TestRefreshKeepsUnsavedText(t *testing.T) {
 	c.Must(t, "DEL", "greeting")
 	p.sees("Your text is not saved.")
 	p.click("Save")
-	p.click("Apply anyway")
-	p.sees("Saved.")
-	if got := string(c.Must(t, "GET", "greeting").Text); got != "good night" {
-		t.Errorf("the value is %q", got)
-	}
+	p.sees(keyIsGone)
+	p.sees("good night")
+	holds(t, c, "0", "EXISTS", "greeting")
 }
 
 // A new time to live is checked against the one that the dialog showed, even if the panel has been refreshed since.

@@ -15,6 +15,9 @@
 //		p.checkViewports("slowlog")  // checks accessibility and layout in the light, dark and phone viewports
 //	}
 //
+// A test of a data view starts its server with serveData and is listed in TestDeployments. A new view belongs in
+// TestFailingCommands, and a new button that writes in TestDoubleClicks.
+//
 // A test fails if its page logs an error or violates the content security policy.
 //
 // The flag -pictures saves a screenshot for each call of checkViewports and each viewport:

@@ -7,6 +7,8 @@ import (
 
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/chromedp"
+
+	"vermilion/test/oracle"
 )
 
 // showKey opens a key, and waits for a text of its value.
@@ -95,12 +97,12 @@ func TestBulkDeleteSurvivesNavigation(t *testing.T) {
 // An edit in a JSON tree changes only that value, and one that was canceled is not written later.
 func TestJSONEditChangesOneValue(t *testing.T) {
 	t.Parallel()
-	s := serveOurs(t)
+	s := serveData(t, oracle.Ours(t))
 	c := s.Client(t)
 	const text = "{ \"2\": \"b\",\n\t\"1\" : \"a\", \"\\u00e9\": [ 1.10, {\"x\": \"\\/]\\\"\"} ], \"n\": 1 }"
 	c.Must(t, "SET", "text", text)
 	c.Must(t, "JSON.SET", "doc", "$", `{"2":"b","1":"a","n":1}`)
-	p := open(t, s, "#/keys/text")
+	p := s.open(t, "#/keys/text")
 	p.choose("select[name=as]", "JSON")
 	p.press(`[aria-label="Change n: 1"]`)
 	p.fill("dialog input", "2\r")
@@ -111,13 +113,13 @@ func TestJSONEditChangesOneValue(t *testing.T) {
 
 	p.showKey("doc", "{3 fields}")
 	p.press(`[aria-label='Change 1: "a"']`)
-	c.Must(t, "JSON.SET", "doc", "$.n", "7")
+	c.Must(t, "JSON.SET", "doc", `$["1"]`, "7")
 	p.fill("dialog input", "\"canceled\"\r")
 	p.sees("The value has changed")
 	p.click("Cancel")
 	p.sees(`"canceled"`)
 	p.click("Cancel")
-	c.Must(t, "JSON.SET", "doc", "$.n", "1")
+	c.Must(t, "JSON.SET", "doc", `$["1"]`, `"a"`)
 	p.press(`[aria-label="Change n: 1"]`)
 	p.fill("dialog input", "2, \"m\": 3\r")
 	p.await(visible("dialog [role=alert]"), "")
@@ -235,10 +237,10 @@ func TestUnsavedTextStays(t *testing.T) {
 // The names and values of a stream entry are written as they were entered.
 func TestStreamEntryAsEntered(t *testing.T) {
 	t.Parallel()
-	s := serve(t)
+	s := serveData(t, oracle.Real(t))
 	c := s.Client(t)
 	c.Must(t, "XADD", "log", "1-1", "a", "b")
-	p := open(t, s, "#/keys/log")
+	p := s.open(t, "#/keys/log")
 	p.click("Add entry")
 	p.fill("[name=name1]", " a=b ")
 	p.paste("[name=value1]", " two\nlines=2 ")
@@ -260,11 +262,11 @@ func TestStreamEntryAsEntered(t *testing.T) {
 // The switch between text and escapes lets any bytes be entered, and never changes them.
 func TestEscapes(t *testing.T) {
 	t.Parallel()
-	s := serve(t)
+	s := serveData(t, oracle.Real(t))
 	c := s.Client(t)
 	c.Must(t, "SET", "text", "Привет\r\n  мир")
 	c.Must(t, "SADD", "set", "a\x00b")
-	p := open(t, s, "#/keys/text")
+	p := s.open(t, "#/keys/text")
 	p.sees("Привет\\x0d\n  мир")
 	p.press(".value [name=escapes]")
 	p.sees("cannot be edited as text")
@@ -307,7 +309,7 @@ func TestEscapes(t *testing.T) {
 // Elements that are too long for a table can be read and deleted, even if they begin alike.
 func TestLongElements(t *testing.T) {
 	t.Parallel()
-	s := serveOurs(t)
+	s := serveData(t, oracle.Ours(t))
 	c := s.Client(t)
 	long := strings.Repeat("é", 5000)
 	c.Must(t, "HSET", "hash", long+"1", "a", long+"2", long, "short", "c")
@@ -315,7 +317,7 @@ func TestLongElements(t *testing.T) {
 	c.Must(t, "ZADD", "zset", "2", long+"1", "1", long+"2")
 	c.Must(t, "RPUSH", "list", long+"1", long+"2", "twice", "between", "twice")
 	c.Must(t, "ARSET", "array", "0", long+"1", long+"2")
-	p := open(t, s, "#/keys")
+	p := s.open(t, "#/keys")
 	p.showKey("hash", "3 fields")
 	p.showKey("set", "2 members")
 	remove := func(row string) {
@@ -355,14 +357,14 @@ func TestLongElements(t *testing.T) {
 // Consumer groups come before the entries, are kept up to date, and stay open.
 func TestGroupsRefresh(t *testing.T) {
 	t.Parallel()
-	s := serve(t)
+	s := serveData(t, oracle.Real(t))
 	c := s.Client(t)
 	for i := range 300 {
 		c.Must(t, "XADD", "jobs", fmt.Sprint(i+1, "-0"), "n", "1")
 	}
 	c.Must(t, "XGROUP", "CREATE", "jobs", "workers", "0")
 	c.Must(t, "XREADGROUP", "GROUP", "workers", "ann", "COUNT", "3", "STREAMS", "jobs", ">")
-	p := open(t, s, "#/keys/jobs")
+	p := s.open(t, "#/keys/jobs")
 	p.sees("workers\t1\t3\t297")
 	p.sees("200 of 300 entries")
 	if p.eval(`String(document.querySelector('[aria-label=Groups]').getBoundingClientRect().bottom < innerHeight)`) != "true" {

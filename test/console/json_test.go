@@ -2,10 +2,8 @@ package console
 
 import (
 	"bytes"
-	"net"
 	"strings"
 	"testing"
-	"time"
 
 	"vermilion/test/oracle"
 )
@@ -26,41 +24,7 @@ var recorded = map[string]string{
 // serveJSON starts a proxy that presents the strings of s as JSON documents, and returns its address.
 func serveJSON(t *testing.T, s *oracle.Server) (address string) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { l.Close() })
-	go func() {
-		for {
-			conn, err := l.Accept()
-			if err != nil {
-				return
-			}
-			go relayJSON(oracle.NewClient(conn), s)
-		}
-	}()
-	return l.Addr().String()
-}
-
-// relayJSON proxies one connection until it closes.
-func relayJSON(client *oracle.Client, s *oracle.Server) {
-	defer client.Close()
-	server, err := s.Dial()
-	if err != nil {
-		return
-	}
-	defer server.Close()
-	client.Timeout = time.Hour // the connection may be idle
-	for {
-		request, err := client.Read()
-		if err != nil {
-			return
-		}
-		var words []string
-		for _, word := range request.Elems {
-			words = append(words, string(word.Text))
-		}
+	return proxy(t, s, func(server *oracle.Client, words []string) ([]byte, error) {
 		script, known := recorded[strings.Join(words, " ")]
 		switch {
 		case known:
@@ -73,13 +37,8 @@ func relayJSON(client *oracle.Client, s *oracle.Server) {
 			words = []string{"PING"}
 		}
 		reply, err := server.Do(words...)
-		if err != nil {
-			return
-		}
-		if client.Write(bytes.ReplaceAll(reply.Raw, []byte("+string\r\n"), []byte("+ReJSON-RL\r\n"))) != nil {
-			return
-		}
-	}
+		return bytes.ReplaceAll(reply.Raw, []byte("+string\r\n"), []byte("+ReJSON-RL\r\n")), err
+	})
 }
 
 // JSON documents are displayed and can be edited by path.

@@ -9,15 +9,15 @@ import (
 
 func TestKeys(t *testing.T) {
 	t.Parallel()
-	s := serve(t)
+	s := serveData(t, oracle.Real(t))
 	c := s.Client(t)
 	for i := range 50 {
 		key, seconds := fmt.Sprintf("session:%d", i), fmt.Sprint(100*i+1000)
 		c.Must(t, "SET", key, `{"user":7,"roles":["admin","editor"]}`, "EX", seconds)
 	}
 	c.Must(t, "HSET", "user:7:profile", "name", "Ada", "mail", "ada@example.com", "bytes", "\xff\x00")
-	c.Must(t, "SET", "\xff\x01", "binary key")
-	p := open(t, s, "#/keys")
+	c.Must(t, "SET", "\xff\x01{a}", "binary key")
+	p := s.open(t, "#/keys")
 	p.sees("52 keys")
 
 	p.click("user:")
@@ -55,9 +55,9 @@ func TestKeys(t *testing.T) {
 	p.click(`\xff\x01`)
 	p.sees("binary key")
 	p.click("Rename")
-	p.fill("dialog input", `\xff\x02`+"\r")
+	p.fill("dialog input", `\xff\x02{a}`+"\r")
 	oracle.Eventually(t, "that the key has another name", func() bool {
-		return string(c.Must(t, "GET", "\xff\x02").Text) == "binary key"
+		return string(c.Must(t, "GET", "\xff\x02{a}").Text) == "binary key"
 	})
 }
 
@@ -81,10 +81,10 @@ func TestRenameMultilineKey(t *testing.T) {
 // Formatting JSON changes only whitespace. It preserves large numbers, field order and string contents.
 func TestFormatJSON(t *testing.T) {
 	t.Parallel()
-	s := serve(t)
+	s := serveData(t, oracle.Real(t))
 	c := s.Client(t)
 	c.Must(t, "SET", "invoice", `{"id":12345678901234567891,"sum":1.10,"7":[ ],"1":[{"a":"{, \"b: "}, null]}`)
-	p := open(t, s, "#/keys/invoice")
+	p := s.open(t, "#/keys/invoice")
 	p.choose("select[name=as]", "JSON")
 	p.sees("12345678901234567891")
 	p.choose("select[name=as]", "Text")

@@ -24,7 +24,7 @@ func (p *page) checkDialogs(name string, buttons ...string) {
 	p.t.Helper()
 	for _, button := range buttons {
 		p.await(fmt.Sprintf(`[...document.querySelectorAll('main button:enabled:not(th *)')].find((el) =>
-			el.checkVisibility() && (el.ariaLabel ?? el.textContent).startsWith(%q))`, button), "el.click()")
+			el.checkVisibility() && (el.ariaLabel ?? el.textContent).startsWith(%q))`, button), clickIfEnabled)
 		p.checkDialog(name + " " + button)
 	}
 }

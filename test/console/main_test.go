@@ -132,7 +132,13 @@ func start(t testing.TB, args ...string) (address string) {
 // launch is like start, but also returns a function that stops the console with SIGTERM.
 func launch(t testing.TB, args ...string) (address string, stop func()) {
 	t.Helper()
-	cmd := exec.Command(os.Args[0], append([]string{"--listen", "127.0.0.1:0", "--allow", "127.0.0.1"}, args...)...)
+	return launchExactly(t, append([]string{"--allow", "127.0.0.1"}, args...)...)
+}
+
+// launchExactly is like launch, but does not allow the other nodes of this machine.
+func launchExactly(t testing.TB, args ...string) (address string, stop func()) {
+	t.Helper()
+	cmd := exec.Command(os.Args[0], append([]string{"--listen", "127.0.0.1:0"}, args...)...)
 	cmd.Env = append(os.Environ(), toolEnv+"=1")
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()

@@ -8,12 +8,12 @@ import (
 
 func TestMessages(t *testing.T) {
 	t.Parallel()
-	s := serve(t)
+	s := serveData(t, oracle.Real(t))
 	c := s.Client(t)
 	c.Must(t, "XADD", "orders", "*", "item", "tea")
 	listener := s.Client(t)
 	listener.Must(t, "SUBSCRIBE", "news")
-	p := open(t, s, "#/messages")
+	p := s.open(t, "#/messages")
 	p.sees("news")
 	p.click("Listen")
 	oracle.Eventually(t, "that the page listens", func() bool { return string(c.Must(t, "PUBSUB", "NUMPAT").Text) == "1" })
@@ -25,9 +25,9 @@ func TestMessages(t *testing.T) {
 
 	p.choose("[name=source]", "Stream")
 	p.fill("input[name=name]", "orders\r")
-	p.sees("item=tea")
+	p.sees("item\ntea")
 	c.Must(t, "XADD", "orders", "*", "item", "milk")
-	p.sees("item=milk")
+	p.sees("item\nmilk")
 	p.click("Stop")
 	p.sees("Stopped after 2 messages.")
 	oracle.Eventually(t, "that nobody listens", func() bool { return string(c.Must(t, "PUBSUB", "NUMPAT").Text) == "0" })

@@ -182,18 +182,44 @@ func (p *page) sees(text string) {
 	}
 }
 
+// lacks checks that the page shows none of the texts.
+func (p *page) lacks(texts ...string) {
+	p.t.Helper()
+	all := p.text()
+	for _, text := range texts {
+		if strings.Contains(all, text) {
+			p.t.Errorf("the page shows %q:\n%.3000s", text, all)
+		}
+	}
+}
+
+// goTo opens a view, such as "keys/user", afresh.
+func (p *page) goTo(view string) {
+	p.t.Helper()
+	p.eval(fmt.Sprintf(`(async () => {
+		for (const hash of ['#/cli/' + Math.random(), %q]) {
+			location.hash = hash;
+			await new Promise((done) => addEventListener('hashchange', done, { once: true }));
+		}
+		return '';
+	})()`, "#/"+view))
+}
+
 // click waits for a button, link or tree row whose label begins with text, and clicks it. It also waits until a button
 // is enabled, because a disabled button ignores the click.
 func (p *page) click(text string) {
 	p.t.Helper()
 	p.await(fmt.Sprintf(`[...document.querySelectorAll('button, a, [role=treeitem]')].find((el) =>
-		el.checkVisibility() && el.textContent.startsWith(%q))`, text), "if (el.disabled) return ''; el.click()")
+		el.checkVisibility() && el.textContent.startsWith(%q))`, text), clickIfEnabled)
 }
+
+// clickIfEnabled is the action of await that clicks, unless the element is disabled or its last action still runs.
+const clickIfEnabled = "if (el.disabled || el.ariaDisabled) return ''; el.click()"
 
 // press waits for the element that matches selector and clicks it.
 func (p *page) press(selector string) {
 	p.t.Helper()
-	p.await(visible(selector), "el.click()")
+	p.await(visible(selector), clickIfEnabled)
 }
 
 // visible returns JavaScript that finds the first visible element matching selector. Visibility matters because a
@@ -245,6 +271,9 @@ var viewports = []viewport{
 // checkViewports runs the accessibility and layout checks in every viewport.
 func (p *page) checkViewports(name string) {
 	p.t.Helper()
+	if deploymentOf(p.t) != "" {
+		return // the layout does not depend on the server
+	}
 	p.eval(axeCore(p.t) + `;''`)
 	for _, l := range viewports {
 		p.emulate(l)

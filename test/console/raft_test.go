@@ -54,14 +54,14 @@ func TestRaftFailures(t *testing.T) {
 	}
 	p.checkViewports("raft-no-quorum")
 	p.click("Overview")
-	p.sees("The Raft group has no leader")
+	p.sees("The group has no leader")
 	p.click("Keys")
 	p.sees("has no leader, so its data is unavailable")
-	p.sees("Loading the keys failed.")
+	p.sees("Loading failed")
 
 	followers[0].Start(t)
 	p.click("Overview")
-	p.sees("Only 2 of the 3 voters")
+	p.sees("One more failure stops the group.")
 	p.click("Keys")
 	p.click("greeting")
 	p.sees("hello again")

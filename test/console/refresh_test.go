@@ -30,7 +30,7 @@ func TestRefresh(t *testing.T) {
 	c.Must(t, "ACL", "SETUSER", "default", "-client|list")
 	p.sees("Not updated since")
 	c.Must(t, "ACL", "SETUSER", "default", "+client|list")
-	p.await(`!document.querySelector('.notice')`, "")
+	p.sees("As of ")
 }
 
 // Disconnect does not report success for a client that has left, nor close one that has its ID after a restart.

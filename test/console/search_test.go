@@ -13,7 +13,7 @@ import (
 // An index is created from existing keys, queries are autocompleted, and a result opens as a key.
 func TestSearch(t *testing.T) {
 	t.Parallel()
-	s := oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true})
+	s := serveData(t, oracle.Ours(t))
 	c := s.Client(t)
 	for i, name := range []string{"Trail shoes", "City runner", "Rain jacket", "Head lamp"} {
 		kind := "shoes"
@@ -23,7 +23,7 @@ func TestSearch(t *testing.T) {
 		c.Must(t, "HSET", fmt.Sprint("product:", i), "name", name, "kind", kind, "price", fmt.Sprint(30*i),
 			"meaning", "\x00\x00\x80\x3f\x00\x00\x00"+string(rune('0'+i)))
 	}
-	p := open(t, s, "#/search")
+	p := s.open(t, "#/search")
 	p.sees("No indexes yet.")
 	p.click("New index")
 	p.fill("dialog [name=name]", "products")

@@ -35,13 +35,13 @@ func (p *page) useItem(item, button string) {
 
 func TestFilters(t *testing.T) {
 	t.Parallel()
-	s := serveOurs(t)
+	s := serveData(t, oracle.Ours(t))
 	c := s.Client(t)
 	c.Must(t, "BF.RESERVE", "seen", "0.01", "1000", "NONSCALING")
 	c.Must(t, withItems(500, strconv.Itoa, "BF.MADD", "seen")...)
 	c.Must(t, "CF.RESERVE", "coupons", "1024")
 	c.Must(t, withItems(256, strconv.Itoa, "CF.INSERT", "coupons", "ITEMS")...)
-	p := open(t, s, "#/keys/seen")
+	p := s.open(t, "#/keys/seen")
 	p.sees("50%, 500 of 1,000 items")
 	p.sees("0.0248% now, 0.997% when full")
 	p.sees("Rejects new items")
@@ -65,7 +65,7 @@ func TestFilters(t *testing.T) {
 
 func TestSketches(t *testing.T) {
 	t.Parallel()
-	s := serveOurs(t)
+	s := serveData(t, oracle.Ours(t))
 	c := s.Client(t)
 	c.Must(t, "CMS.INITBYDIM", "views", "2000", "7")
 	c.Must(t, "CMS.INCRBY", "views", "/home", "5000")
@@ -74,7 +74,7 @@ func TestSketches(t *testing.T) {
 	c.Must(t, "TDIGEST.CREATE", "latency")
 	square := func(i int) string { return strconv.Itoa(i * i) }
 	c.Must(t, withItems(101, square, "TDIGEST.ADD", "latency")...)
-	p := open(t, s, "#/keys/views")
+	p := s.open(t, "#/keys/views")
 	p.sees("more than 5 for at most 0.781% of the items")
 	p.useItem("/home", "Add")
 	p.sees("The estimated count of /home is 5,001.")
@@ -114,7 +114,7 @@ func TestCreateSummaries(t *testing.T) {
 
 func TestTimeSeries(t *testing.T) {
 	t.Parallel()
-	s := serveOurs(t)
+	s := serveData(t, oracle.Ours(t))
 	c := s.Client(t)
 	c.Must(t, "TS.CREATE", "cpu", "RETENTION", "604800000", "LABELS", "host", "web1", "unit", "percent")
 	c.Must(t, "TS.CREATE", "cpu:hourly")
@@ -128,7 +128,7 @@ func TestTimeSeries(t *testing.T) {
 		}
 		c.Must(t, command...)
 	}
-	p := open(t, s, "#/keys/cpu")
+	p := s.open(t, "#/keys/cpu")
 	for _, text := range []string{
 		"Average, minimum and maximum per 5 min", "100,000", "7 d", "host=web1", "max per 1 h into", "200 samples so far",
 	} {

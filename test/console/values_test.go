@@ -10,7 +10,7 @@ import (
 // Every data type can be displayed and edited.
 func TestValues(t *testing.T) {
 	t.Parallel()
-	s := oracle.Start(t, oracle.Ours(t), oracle.Options{TCP: true})
+	s := serveData(t, oracle.Ours(t))
 	c := s.Client(t)
 	c.Must(t, "HSET", "hash", "name", "Ada", "code", "a\r\nb")
 	c.Must(t, "HPEXPIRE", "hash", "500000000", "FIELDS", "1", "name")
@@ -25,7 +25,6 @@ func TestValues(t *testing.T) {
 	}
 	c.Must(t, "XGROUP", "CREATE", "stream", "workers", "0")
 	c.Must(t, "XREADGROUP", "GROUP", "workers", "first", "COUNT", "2", "STREAMS", "stream", ">")
-	c.Must(t, "ARSET", "array", "5", "five", "six")
 	c.Must(t, "PFADD", "visitors", "a", "b", "c")
 	c.Must(t, "SET", "json", `{"user":{"name":"Ada","tags":["x","y"]},"age":36}`)
 	c.Must(t, "SETBIT", "bits", "7", "1")
@@ -35,7 +34,7 @@ func TestValues(t *testing.T) {
 			return string(c.Must(t, command...).Text) == want
 		})
 	}
-	p := open(t, s, "#/keys")
+	p := s.open(t, "#/keys")
 
 	p.click("hash")
 	p.sees("5 d 18 h")
@@ -69,7 +68,7 @@ func TestValues(t *testing.T) {
 	p.press(`[aria-label="Delete 0"]`)
 	p.press("dialog button.danger")
 	text("449", "LLEN", "list")
-	p.sees("200 of 449 elements")
+	p.sees("400 of 449 elements")
 
 	p.click("set")
 	p.sees("3 members")
@@ -106,13 +105,6 @@ func TestValues(t *testing.T) {
 	p.press("dialog button.primary")
 	p.sees("second")
 
-	p.click("array")
-	p.sees("five")
-	p.press(`[aria-label="Edit 6"]`)
-	p.fill("dialog textarea", "half a dozen")
-	p.press("dialog button.primary")
-	text("half a dozen", "ARGET", "array", "6")
-
 	p.click("visitors")
 	p.sees("3 distinct elements")
 
@@ -134,15 +126,28 @@ func TestValues(t *testing.T) {
 	p.checkViewports("bits")
 }
 
+func TestArrays(t *testing.T) {
+	t.Parallel()
+	s := serveData(t, oracle.Ours(t))
+	c := s.Client(t)
+	c.Must(t, "ARSET", "array", "5", "five", "six")
+	p := s.open(t, "#/keys/array")
+	p.sees("five")
+	p.press(`[aria-label="Edit 6"]`)
+	p.fill("dialog textarea", "half a dozen")
+	p.press("dialog button.primary")
+	holds(t, c, "half a dozen", "ARGET", "array", "6")
+}
+
 // Vector sets are tested against Redis 8.
 func TestVectorSets(t *testing.T) {
 	t.Parallel()
-	s := oracle.Start(t, oracle.Newer(t, "redis8"), oracle.Options{TCP: true})
+	s := serveData(t, oracle.Newer(t, "redis8"))
 	c := s.Client(t)
 	c.Must(t, "VADD", "words", "VALUES", "3", "1", "0", "0", "king", "SETATTR", `{"letters":4}`)
 	c.Must(t, "VADD", "words", "VALUES", "3", "1", "0.2", "0", "queen")
 	c.Must(t, "VADD", "words", "VALUES", "3", "0", "0", "1", "stone")
-	p := open(t, s, "#/keys/words")
+	p := s.open(t, "#/keys/words")
 	p.sees("3 dimensions")
 	p.press(`[aria-label="Similar king"]`)
 	p.sees("Most similar to king")
@@ -159,12 +164,12 @@ func TestVectorSets(t *testing.T) {
 // A key is created with a chosen type, and matching keys are deleted in bulk after a preview.
 func TestBulkDelete(t *testing.T) {
 	t.Parallel()
-	s := serve(t)
+	s := serveData(t, oracle.Real(t))
 	c := s.Client(t)
 	for i := range 2500 {
 		c.Must(t, "SET", fmt.Sprint("session:", i), "x")
 	}
-	p := open(t, s, "#/keys")
+	p := s.open(t, "#/keys")
 	p.sees("2,500 keys")
 	p.click("New key")
 	p.fill("dialog input", "user:7")

@@ -320,6 +320,9 @@ func (a *api) stream(w http.ResponseWriter, r *http.Request, v *session) {
 		for {
 			m, err := c.Reply()
 			if err != nil {
+				if v.ctx.Err() == nil {
+					last = appendTyped(nil, "error", fmt.Sprintf("The connection to the server was closed (%v).", err))
+				}
 				return
 			}
 			if !box.put(appendReply(nil, m)) {

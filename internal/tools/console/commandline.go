@@ -81,7 +81,7 @@ func (v *session) commandHelp() shell.Help {
 	v.lines.helpOnce.Do(func() {
 		ctx, cancel := context.WithTimeout(v.ctx, commandTimeout)
 		defer cancel()
-		docs, err := v.run(ctx, "", 0, []command{{"COMMAND", "DOCS"}})
+		docs, err := v.run(ctx, "", v.server.DB, []command{{"COMMAND", "DOCS"}})
 		if err != nil || docs[0].IsError() {
 			v.lines.help = shell.BuiltinHelp()
 			return
@@ -372,19 +372,24 @@ func (l *commandLine) trackState(args command, r resp.Value) {
 
 // dangerousCommands maps the commands that need confirmation to a description of their effect.
 var dangerousCommands = map[string]string{
-	"FLUSHALL":       "deletes all keys in all databases",
-	"FLUSHDB":        "deletes all keys in this database",
-	"SHUTDOWN":       "stops the server",
-	"DEBUG":          "is meant for developers and can crash the server or corrupt its data",
-	"KEYS":           "blocks the server while it lists all keys; use SCAN instead",
-	"SWAPDB":         "swaps two databases for all clients",
-	"REPLICAOF":      "starts or stops replication; starting it discards this server's keys",
-	"SLAVEOF":        "starts or stops replication; starting it discards this server's keys",
-	"FAILOVER":       "promotes a replica to master",
-	"CLUSTER RESET":  "removes this node from its cluster",
-	"FUNCTION FLUSH": "deletes all functions",
-	"RAFT REMOVE":    "removes a node from the Raft group",
-	"RAFT RECOVER":   "with the group's name rebuilds the group from this node, which can lose acknowledged writes",
+	"FLUSHALL":         "deletes all keys in all databases",
+	"FLUSHDB":          "deletes all keys in this database",
+	"SHUTDOWN":         "stops the server",
+	"DEBUG":            "is meant for developers and can crash the server or corrupt its data",
+	"KEYS":             "blocks the server while it lists all keys; use SCAN instead",
+	"SWAPDB":           "swaps two databases for all clients",
+	"REPLICAOF":        "starts or stops replication; starting it discards this server's keys",
+	"SLAVEOF":          "starts or stops replication; starting it discards this server's keys",
+	"FAILOVER":         "promotes a replica to master",
+	"CLUSTER RESET":    "removes this node from its cluster",
+	"FUNCTION FLUSH":   "deletes all functions",
+	"CLUSTER FAILOVER": "promotes this replica to master",
+	"RAFT TRANSFER":    "changes the leader, which disconnects its clients",
+	"RAFT SWITCH":      "makes another site the one that votes",
+	"RAFT RESOLVE":     "replaces the data of all other nodes with that of one",
+	"RAFT ACCEPT-LOSS": "opens slots that may have lost keys",
+	"RAFT REMOVE":      "removes a node from the Raft group",
+	"RAFT RECOVER":     "with the group's name rebuilds the group from this node, which can lose acknowledged writes",
 }
 
 // warningFor returns the warning that the user must confirm before the command runs in database db, or "" if there is

@@ -29,7 +29,7 @@
 //	/api/rights      {commands, key} -> {may}: the permissions for one key
 //	/api/command     {db, node, commands: [["GET", "k"], ...], keep, if} -> {replies: [...]}
 //	/api/each        {db, nodes: [...], commands} -> {nodes: [{replies: [...]} or {error: "..."}, ...]}
-//	                 For a node that may not be sent the password (see allowList), the entry is {refused: "..."}.
+//	                 For a node that checkHost or allowList rules out, the entry is {refused: "..."}.
 //	/api/scan        {db, node, cursor, pattern, type, most} -> {cursor, looked, keys}: the next keys.
 //	                 The scan stops once it has found "most" keys. "looked" estimates how many keys were examined.
 //	/api/export      {db, node, keys} -> a RESTORE command for each key, and a last line "# {keys, inexact, error}"
@@ -103,6 +103,14 @@
 // page/ui.js has the tables, dialogs and number formats, page/time.js has the date format, and page/chart.js has the
 // charts. Styles for one view go in page/views/NAME.css, inside .view.NAME { }. To prevent cross-site scripting, insert
 // data from the server only as text, through the helper h.
+//
+// Three mechanisms serve all views, so a view needs no error handling of its own:
+//
+//   - decode in page/api.js throws an error reply, so no value is one. ctx.runOptional tolerates a command that is
+//     unknown or denied, and ctx.settle keeps errors apart from replies.
+//   - page/action.js runs the listener of every button and form. It ignores repeats and shows what the listener throws.
+//     A listener must return its promise.
+//   - ctx.every and ctx.load repeat what fails, and keep the panel's status line up to date.
 //
 // The editor for a data type is page/views/values/TYPE.js, listed in the index.js of that folder.
 //

@@ -43,7 +43,7 @@ func (a *api) each(w http.ResponseWriter, r *http.Request, v *session) {
 		all.Go(func() {
 			replies, err := v.runOnNode(r.Context(), node, q.DB, q.Commands)
 			switch {
-			case errors.Is(err, errNotAllowed):
+			case errors.Is(err, errNotAllowed), errors.Is(err, errUnknownNode):
 				results[i] = appendTyped(nil, "refused", err.Error())
 			case err != nil:
 				results[i] = appendTyped(nil, "error", err.Error())

@@ -15,6 +15,10 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
+// errUnknownNode is wrapped by the error of checkHost for an address that no node has reported.
+var errUnknownNode = errors.New(
+	"is not a node of this cluster or replication group, or your user lacks ROLE or CLUSTER NODES to find it")
+
 // checkHost returns an error unless the user may connect to the node at addr. This keeps the console from being used as
 // a proxy into its network (server-side request forgery).
 //
@@ -46,14 +50,14 @@ func (v *session) checkHost(ctx context.Context, addr string) error {
 	next := append([]string{""}, slices.Sorted(maps.Keys(v.nodes))...)
 	v.mu.Unlock()
 	visited := map[string]bool{}
-	lastErr := fmt.Errorf("%s is not a node of this cluster or replication group", addr)
+	lastErr := fmt.Errorf("%s %w", addr, errUnknownNode)
 	for ; len(next) > 0; next = next[1:] {
 		host := next[0]
 		if visited[host] {
 			continue
 		}
 		visited[host] = true
-		replies, err := v.run(ctx, host, 0, []command{{"ROLE"}, {"CLUSTER", "NODES"}})
+		replies, err := v.run(ctx, host, v.server.DB, []command{{"ROLE"}, {"CLUSTER", "NODES"}})
 		if err != nil {
 			if ctx.Err() != nil {
 				return err

@@ -31,8 +31,20 @@ interface ValueEditor {
 		/** Returns the arguments after the key. Without it, the fields are the arguments. */
 		args?(answer): unknown[];
 	};
-	/** Renders a value. reload renders it again after a write. */
-	mount(el: HTMLElement, ctx: Context, key: Key, reload: () => Promise<void>): Promise<unknown>;
+	/** Renders a value and keeps it up to date. */
+	mount(el: HTMLElement, ctx: Context, key: Key, draft: Draft): unknown;
+}
+
+/** The unsaved text of a string, and the value that it was made from. Both are absent if there is no such text. */
+interface Draft {
+	text?: Key;
+	base?: Key;
+}
+
+/** The result of a command that may fail. It has either field. */
+interface Outcome {
+	reply?: any;
+	error?: Error & { isUnavailable?: boolean; status?: number };
 }
 
 type Key = string | import('./page/api.js').Bytes;

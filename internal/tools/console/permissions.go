@@ -115,7 +115,7 @@ func lookup(args []string) *cmdtable.Row {
 func (v *session) checkPermissions(ctx context.Context, host string, names []string, key *string) (
 	permitted []bool, err error) {
 	host, _ = v.route(ctx, host) // any node of a Raft group can check permissions
-	c, release, err := v.acquire(ctx, host, 0)
+	c, release, err := v.acquire(ctx, host, v.server.DB)
 	if err != nil {
 		return nil, err
 	}

@@ -180,7 +180,7 @@ func (v *session) raftHosts() (hosts []string) {
 func (v *session) askStatus(host string) raftStatus {
 	ctx, cancel := context.WithTimeout(v.ctx, statusTimeout)
 	defer cancel()
-	replies, err := v.runOnNode(ctx, host, 0, []command{v.group.query})
+	replies, err := v.runOnNode(ctx, host, v.server.DB, []command{v.group.query})
 	if err != nil {
 		return raftStatus{host: host}
 	}

@@ -8,6 +8,8 @@ import (
 	"io"
 	"net/netip"
 	"slices"
+	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -20,6 +22,7 @@ import (
 const (
 	maxSessions    = 200              // at this limit, a new login evicts another session
 	maxConns       = 8                // connections in use per session and host; further requests wait
+	maxDatabases   = 256              // databases that a login tries, to find one that the user may access
 	pingAfterIdle  = time.Second      // a connection idle for longer than this is checked with PING
 	pingTimeout    = 2 * time.Second  // timeout for the health-check PING
 	maxReplyBytes  = 64 << 20         // limited because the browser must hold the reply in memory
@@ -87,6 +90,7 @@ func (s *sessions) login(user, password string) (cookie string, _ *session, err 
 	if err != nil {
 		return "", nil, err
 	}
+	server.DB = permittedDatabase(first, server.DB)
 	if err := v.detectGroup(first, &s.members); err != nil {
 		first.Close()
 		return "", nil, err
@@ -105,6 +109,22 @@ func (s *sessions) login(user, password string) (cookie string, _ *session, err 
 		first.Close() // requests go to the leader; see route
 	}
 	return s.add(v), v, nil
+}
+
+// permittedDatabase returns db or, if the user may not access that, the first database that the user may.
+func permittedDatabase(c *remote.Conn, db int) int {
+	defer time.AfterFunc(commandTimeout, func() { c.Close() }).Stop()
+	for candidate, next := db, 0; next <= maxDatabases; candidate, next = next, next+1 {
+		_, err := c.Do("SELECT", strconv.Itoa(candidate))
+		if err == nil {
+			c.DB = candidate
+			return candidate
+		}
+		if !strings.Contains(err.Error(), "access database") {
+			break
+		}
+	}
+	return db
 }
 
 // add registers a session, evicting another session if necessary, and returns its cookie value.

@@ -1,7 +1,7 @@
 // Client of the console's HTTP API, and conversion of server replies to JavaScript values. The protocol is documented
 // in internal/tools/console/doc.go.
 
-import { confirm, h, notice } from './ui.js';
+import { confirm, h } from './ui.js';
 
 let token = '';
 
@@ -75,8 +75,9 @@ export const displayName = (key) =>
 
 // ReplyError is an error reply from the server.
 export class ReplyError extends Error {
-	get code() {
-		return this.message.split(' ', 1)[0];
+	// isUnavailable reports whether the server lacks the command or denies it to the user, which no retry can change.
+	get isUnavailable() {
+		return /^(NOPERM|ERR (unknown|syntax|This instance has cluster support disabled))/.test(this.message);
 	}
 }
 
@@ -88,8 +89,8 @@ export class RequestError extends Error {
 	}
 }
 
-// decode converts a JSON reply: a map to a Map, a set to an array, a double to a number, an error to a ReplyError, and
-// every kind of text to a string.
+// decode converts a JSON reply: a map to a Map, a set to an array, a double to a number, and every kind of text to a
+// string. It throws an error reply, at any depth, so that no value in the page is or contains one.
 export function decode(reply) {
 	if (reply === null || typeof reply !== 'object') {
 		return reply;
@@ -104,7 +105,7 @@ export function decode(reply) {
 		case 'cut':
 			return new Truncated(decode(value[0]), value[1]);
 		case 'error':
-			return new ReplyError(value);
+			throw new ReplyError(value);
 		case 'integer':
 		case 'number':
 			return BigInt(value);
@@ -117,6 +118,25 @@ export function decode(reply) {
 			return value.map(decode);
 	}
 	return value;
+}
+
+// settle is decode for callers that go on after an error reply.
+/** @returns {Outcome} */
+export function settle(reply) {
+	try {
+		return { reply: decode(reply) };
+	} catch (error) {
+		return { error };
+	}
+}
+
+// replyOf returns the reply of an outcome, or throws its error.
+/** @param {Outcome} outcome */
+export function replyOf({ reply, error }) {
+	if (error) {
+		throw error;
+	}
+	return reply;
 }
 
 // pairs returns [key, value] pairs from a Map, an array of pairs, or a flat RESP2 array.
@@ -241,7 +261,7 @@ export const importFile = (file, replace, { db, signal }) =>
 	});
 
 // runIf runs commands if each read command in seen, [[command, reply], ...], still has the same reply. It returns
-// {replies} on success, {now} with the current replies on a conflict, or {unsure} with the reason why it cannot check.
+// {replies} on success, {now} with the current outcomes on a conflict, or {unsure} with the reason why it cannot check.
 export async function runIf(commands, { key, seen }, { db, node, keep, signal, consent }) {
 	const encode = (value) =>
 		value instanceof Truncated ? { cut: [value.prefix, value.length] } : encodeArgs([value])[0];
@@ -251,22 +271,24 @@ export async function runIf(commands, { key, seen }, { db, node, keep, signal, c
 	}));
 	const body = { db, node, keep, commands: commands.map(encodeArgs), if: { key, seen: checks } };
 	const { replies, now, unsure } = await send('command', body, signal, consent);
-	return { replies: replies?.map(decode), now: now?.map(decode), unsure };
+	return { replies: replies?.map(decode), now: now?.map(settle), unsure };
 }
 
-// each runs commands on several nodes concurrently. It returns, for each node, its replies or a RequestError.
+// each runs commands on several nodes concurrently. It returns, for each node, the outcome of each command. The
+// error of a node that the console may not connect to has the status 403.
 /**
  * @param {unknown[][]} commands
  * @param {string[]} nodes
  * @param {RequestOptions} options
+ * @returns {Promise<Outcome[][]>}
  */
 export async function each(commands, nodes, { db = 0, signal, consent } = {}) {
 	const answer = await send('each', { db, nodes, commands: commands.map(encodeArgs) }, signal, consent);
-	return answer.nodes.map(({ replies, error, refused }) => {
-		// The views show a node that the console may not connect to as not responding, so a notice gives the reason.
-		if (refused && !document.querySelector('.notice.bad')) notice(refused, 'bad');
-		return replies ? replies.map(decode) : new RequestError(error ?? refused, 502);
-	});
+	return answer.nodes.map(
+		({ replies, error, refused }) =>
+			replies?.map(settle) ??
+			commands.map(() => ({ error: new RequestError(error ?? refused, refused ? 403 : 502) })),
+	);
 }
 
 // cluster polls or controls the cluster job; see clusterRequest in internal/tools/console/cluster.go.
@@ -292,7 +314,7 @@ async function readLines(path, body, onMessage, signal) {
 	}
 }
 
-// stream calls onMessage for each message of MONITOR or SUBSCRIBE, until signal is aborted or the connection closes.
+// stream calls onMessage for each message of MONITOR or SUBSCRIBE, until signal is aborted or the stream fails.
 /**
  * @param {string[]} command
  * @param {(message) => void} onMessage

@@ -1,10 +1,11 @@
 // The application shell: login, header, navigation and routing. The URL fragment is #/VIEW/PATH, or #/DB/VIEW/PATH for
 // a database other than the session's default.
 
+import { attempt } from './action.js';
 import * as api from './api.js';
 import { Context } from './context.js';
 import { parseInfo, numbered, product } from './info.js';
-import { field, form, h, icon, notice, plainButton, plural } from './ui.js';
+import { closeDialogs, field, form, h, icon, plainButton, plural } from './ui.js';
 import { views } from './views/index.js';
 
 const brand = 'Vermilion console';
@@ -27,7 +28,7 @@ const app = {
 
 let servers = []; // all configured servers
 
-let current = null; // {view, context, controller}
+let current = null; // {view, context}
 
 const hashFor = (view, ...path) =>
 	'#/' + [...(app.db === app.session.db ? [] : [app.db]), view, ...path.map(encodeSegment)].join('/');
@@ -73,17 +74,16 @@ function startSession(session) {
 }
 
 function leaveView() {
-	current?.controller.abort();
+	closeDialogs();
+	current?.context.cancel();
 	current = null;
 }
 
 function showLogin(message) {
 	leaveView();
 	const errorText = h('p.error', { role: 'alert' }, message);
-	const logIn = h('button.primary', 'Log in');
 	const submit = async (event) => {
 		const values = new FormData(event.target);
-		logIn.disabled = true;
 		errorText.textContent = '';
 		try {
 			startSession(await api.login(commands, values.get('user'), values.get('password')));
@@ -92,7 +92,6 @@ function showLogin(message) {
 				? 'Invalid user name or password.'
 				: error.message;
 		}
-		logIn.disabled = false;
 	};
 	document.title = 'Log in – ' + brand;
 	document.body.replaceChildren(
@@ -113,7 +112,7 @@ function showLogin(message) {
 				}),
 				field('Password', { name: 'password', type: 'password', autocomplete: 'current-password' }),
 				errorText,
-				logIn,
+				h('button.primary', 'Log in'),
 			),
 		),
 	);
@@ -163,14 +162,11 @@ function showFrame() {
 		readOnlyBox,
 		' Read only',
 	);
-	readOnlyBox.addEventListener('change', async () => {
-		try {
-			await api.setReadOnly(readOnlyBox.checked);
-			startSession(await api.session(commands, false));
-		} catch (error) {
-			notice(error.message, 'bad');
-		}
-	});
+	const setReadOnly = async () => {
+		await api.setReadOnly(readOnlyBox.checked);
+		startSession(await api.session(commands, false));
+	};
+	readOnlyBox.addEventListener('change', () => attempt(setReadOnly));
 	const databases = h('select', { 'aria-label': 'Database', onchange: () => chooseDB(Number(databases.value)) });
 	const skip = (event) => {
 		event.preventDefault();
@@ -196,8 +192,8 @@ function showFrame() {
 async function fillProduct(label) {
 	if (app.permissions.INFO) {
 		const [reply] = await api.pipeline([['INFO', 'server']]).catch(() => []);
-		const text = api.decode(reply);
-		label.textContent = typeof text === 'string' ? product(parseInfo(text)) : '';
+		const text = api.settle(reply).reply;
+		label.textContent = text ? product(parseInfo(text)) : '';
 	}
 }
 
@@ -243,7 +239,7 @@ function chooseDB(db) {
 }
 
 async function logOut() {
-	await api.logout().catch((error) => notice(error.message, 'bad'));
+	await attempt(api.logout);
 	showLogin('');
 }
 
@@ -269,6 +265,7 @@ function route() {
 	}
 	const path = parts.map(decodeSegment);
 	if (view && current?.view === view && current.context.onpath) {
+		closeDialogs();
 		current.context.path = path;
 		current.context.onpath(path);
 		return;
@@ -284,13 +281,12 @@ function route() {
 		main.replaceChildren(h('p.empty', 'This user does not have the permissions for any view.'));
 		return;
 	}
-	const controller = new AbortController();
-	const context = new Context(app, path, controller.signal);
-	current = { view, context, controller };
-	context.every(countPeriod, () => showDatabases(context));
+	const context = new Context(app, path);
+	current = { view, context };
+	context.withStatus().every(countPeriod, () => showDatabases(context));
 	const server = document.querySelector('.server :is(strong, :checked)').textContent;
 	document.title = `${view.title} – ${server} – ${brand}`;
-	const el = h('div.view.' + view.name, h('h1', view.title));
+	const el = h('div.view.' + view.name, h('h1', view.title), context.status.el);
 	main.replaceChildren(el);
 	const denied = view.needs?.find((command) => !app.permissions[command]);
 	if (denied) {

@@ -1,63 +1,70 @@
-// Writes with optimistic locking, so that the user does not overwrite a concurrent change unknowingly.
+// Writes with optimistic locking, so that the user neither overwrites a concurrent change unknowingly nor recreates
+// what another client has deleted.
 
-import { runIf } from './api.js';
+import { replyOf, runIf } from './api.js';
+import { refreshNow } from './refresh.js';
 import { dialog, h } from './ui.js';
+import { valueCell } from './views/values/viewer.js';
 
-const maxShownChars = 2000; // characters of a value in the conflict dialog
+export const keyIsGone = 'The key was deleted or has a new type, so nothing was changed.';
 
 // lastScalar returns the last string or number in replies, or null if the value no longer exists.
 const lastScalar = (now) => now.flat(Infinity).at(-1);
 
-// checkReplies throws the first error reply. With a refusal, it throws that text if a command has found nothing to do.
-export function checkReplies(replies, refusal) {
-	for (const reply of replies) {
-		if (reply instanceof Error) {
-			throw reply;
-		}
-		if (refusal && [reply].flat().every((part) => [null, false, 0, -2].includes(part))) {
-			throw new Error(refusal);
-		}
+// checkEffect makes the page show a write. It throws refusal, if there is one, when a command has found nothing to do.
+export function checkEffect(replies, refusal) {
+	refreshNow();
+	if (refusal && replies.some((reply) => [reply].flat().every((part) => [null, false, 0, -2].includes(part)))) {
+		throw new Error(refusal);
 	}
 }
 
 // checkedWrite runs commands if each read command in seen, [[command, reply], ...], still has the same reply. The
-// replies must not contain maps. On a conflict, a dialog shows describe(current replies) and lets the user decide. key
-// is the key that the commands write, or null if they write none. refusal is as for checkReplies.
+// replies must not contain maps. On a conflict, a dialog shows describe(current replies) and lets the user decide.
+// refusal is as for checkEffect.
+//
+// If the commands write a key, it must still have the given type, which is 'none' for a new one. That cannot be
+// overruled, and neither can the deletion of the value, for which describe returns null.
 //
 // It returns 'done', 'reload' if the user wants to see the current value, or '' if the user canceled.
-/** @param {Context} ctx */
-export async function checkedWrite(ctx, { key, seen, describe = lastScalar, refusal = '' }, ...commands) {
-	const { replies, now, unsure } = await runIf(commands, { key, seen }, ctx);
-	if (replies) {
-		checkReplies(replies, refusal);
-		return 'done';
+/**
+ * @param {Context} ctx
+ * @param {{key?: Key, type?: string, seen?: any[], describe?(now): unknown, refusal?: string}} condition
+ */
+export async function checkedWrite(ctx, { key, type, seen = [], describe = lastScalar, refusal }, ...commands) {
+	const checks = type ? [[['TYPE', key], type], ...seen] : seen;
+	const currentValue = (outcomes) => {
+		refreshNow();
+		if (type && replyOf(outcomes[0]) !== type) {
+			throw new Error(type === 'none' ? refusal : keyIsGone);
+		}
+		const value = seen.length > 0 ? describe(outcomes.slice(-seen.length).map(replyOf)) : '';
+		if (value === null && seen[0][1] !== null) {
+			throw new Error('Another client has deleted this value, so nothing was changed.');
+		}
+		return value;
+	};
+	let { replies, now, unsure } = await runIf(commands, { key, seen: checks }, ctx);
+	if (!replies) {
+		const answer = await (unsure
+			? ask('Cannot check for concurrent changes', 'The server rejected the check:', unsure)
+			: ask('The value has changed', 'Another client has changed it. It is now:', currentValue(now)));
+		if (answer !== 'done') {
+			return answer;
+		}
+		// A busy key would never pass another comparison, so check only that it has outlasted the dialog.
+		currentValue(await ctx.settle(checks.map(([command]) => command)));
+		replies = await ctx.runAll(commands);
 	}
-	const value = now && describe(now);
-	const isDeleted = value === null || value === undefined;
-	if (!unsure && isDeleted && commands[0][0] === 'DEL') {
-		return 'done'; // another client already deleted it
-	}
-	const text = String(value);
-	const title = unsure
-		? 'Cannot check for concurrent changes'
-		: isDeleted
-			? 'The value was deleted'
-			: 'The value has changed';
-	const content = unsure
-		? h('p', 'The server rejected the check: ', h('code', unsure))
-		: isDeleted
-			? h('p', 'Another client deleted this value after it was displayed.')
-			: [
-					h('p', 'Another client changed this value after it was displayed. It is now:'),
-					h('pre', { tabindex: 0 }, text.length > maxShownChars ? text.slice(0, maxShownChars) + '…' : text),
-				];
-	const answer = await dialog(title, content, { action: 'Apply anyway', danger: true, other: 'Show current value' });
-	if (answer === 'other') {
-		return 'reload';
-	}
-	if (!answer) {
-		return '';
-	}
-	checkReplies(await ctx.runAll(commands), refusal);
+	checkEffect(replies, refusal);
 	return 'done';
+}
+
+async function ask(title, text, value) {
+	const content = [
+		h('p', text),
+		h('pre', { tabindex: 0 }, valueCell(typeof value === 'object' ? value : String(value))),
+	];
+	const answer = await dialog(title, content, { action: 'Apply anyway', danger: true, other: 'Show current value' });
+	return answer === 'other' ? 'reload' : answer ? 'done' : '';
 }

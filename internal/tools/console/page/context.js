@@ -1,26 +1,28 @@
 // Context is a view's access to the server. Everything started through it is canceled when the user leaves the view.
 
 import * as api from './api.js';
-import { repeat } from './refresh.js';
-import { notice } from './ui.js';
+import { repeat, Status } from './refresh.js';
 
 export class Context {
 	// path holds the URL segments after the view's name.
 	/**
 	 * @param {App} app
 	 * @param {Key[]} path
-	 * @param {AbortSignal} signal
 	 */
-	constructor(app, path, signal) {
+	constructor(app, path) {
+		const controller = new AbortController();
 		this.app = app;
 		this.path = path;
-		this.signal = signal; // aborted when the user leaves the view
+		this.signal = controller.signal;
+		this.cancel = () => controller.abort(); // called when the user leaves the view
+		this.status = new Status(); // see withStatus
 		this.onpath = null; // set by a view that handles path changes without being mounted again
-		this.view = this; // the root context of the view; see withSignal
+		this.view = this; // the root context of the view; see child
 		this.node = ''; // the node that runs commands; see forNode
 		this.consent = undefined; // see withConsent
 		this.keep = 0; // see withTruncation
 		this.permissions = app.permissions; // see forKey
+		this.type = ''; // likewise
 	}
 
 	get db() {
@@ -34,51 +36,39 @@ export class Context {
 
 	// run returns the reply to one command. It throws an error reply.
 	async run(...args) {
-		const [reply] = await this.runAll([args]);
-		if (reply instanceof api.ReplyError) {
-			throw reply;
-		}
-		return reply;
+		return (await this.runAll([args]))[0];
 	}
 
-	// runAll pipelines commands, on node if given. Error replies are returned, not thrown.
-	async runAll(commands, { node = this.node } = {}) {
-		const { db, keep, signal, consent } = this;
-		return (await api.pipeline(commands, { db, node, keep, signal, consent })).map(api.decode);
+	// runAll pipelines commands, and throws the first error reply.
+	async runAll(commands) {
+		return (await this.settle(commands)).map(api.replyOf);
 	}
 
-	// runEach runs commands on several nodes and returns, for each node, its replies or an error.
+	// runOptional is like runAll, but returns undefined for a command that the server lacks or denies to the user.
+	async runOptional(commands) {
+		return (await this.settle(commands)).map((one) => (one.error?.isUnavailable ? undefined : api.replyOf(one)));
+	}
+
+	// settle pipelines commands and returns their outcomes.
+	/** @returns {Promise<Outcome[]>} */
+	async settle(commands) {
+		return commands.length > 0 ? (await api.pipeline(commands, this)).map(api.settle) : [];
+	}
+
+	// runEach is like settle for several nodes. It returns the outcomes of each.
 	runEach(commands, nodes) {
 		return api.each(commands, nodes, { db: this.db, signal: this.signal, consent: this.consent });
 	}
 
-	// stream calls onMessage for each message of MONITOR or SUBSCRIBE.
-	/**
-	 * @param {string[]} command
-	 * @param {(message) => void} onMessage
-	 * @param {{node?: string}} options
-	 */
-	stream(command, onMessage, { node } = {}) {
-		return api.stream(command, onMessage, { db: this.db, node, signal: this.signal });
-	}
-
-	// try runs action, shows any error as a notice, and reports whether action succeeded.
-	async try(action) {
-		try {
-			await action();
-			return !this.signal.aborted;
-		} catch (error) {
-			if (!this.signal.aborted) {
-				notice(error.message, 'bad');
-			}
-			return false;
-		}
-	}
-
 	// every runs action now, and again period milliseconds after each run or when refreshNow is called. period may be
-	// a function. Runs wait while the page is hidden or the user selects text. A notice stays while action fails.
+	// a function. Runs wait while the page is hidden or the user selects text. The status line reports on them.
 	every(period, action) {
-		repeat(this, period, action);
+		repeat(this, action, period.call ? period : () => period);
+	}
+
+	// load is like every, but runs action only until it has succeeded.
+	load(action) {
+		repeat(this, action);
 	}
 
 	// sleep waits, but returns early when the context is canceled.
@@ -94,16 +84,26 @@ export class Context {
 		});
 	}
 
-	// withSignal returns a child context that is also canceled by signal.
-	withSignal(signal) {
-		const { app, path, view, permissions, consent } = this;
-		const child = new Context(app, path, AbortSignal.any([this.signal, signal]));
-		return Object.assign(child, { view, permissions, consent });
+	/**
+	 * @param {Partial<Context>} changes
+	 * @returns {Context}
+	 */
+	#with(changes) {
+		return Object.assign(new Context(this.app, this.path), this, changes);
 	}
 
-	/** @param {Partial<Context>} changes */
-	#with(changes) {
-		return Object.assign(this.withSignal(this.signal), changes);
+	// child returns a context that can be canceled on its own.
+	child() {
+		const controller = new AbortController();
+		return this.#with({
+			signal: AbortSignal.any([this.signal, controller.signal]),
+			cancel: () => controller.abort(),
+		});
+	}
+
+	// withStatus returns the context for a panel that has a status line of its own.
+	withStatus() {
+		return this.#with({ status: new Status() });
 	}
 
 	// forNode returns a context that runs its commands on another node.
@@ -111,11 +111,11 @@ export class Context {
 		return this.#with({ node });
 	}
 
-	// forKey returns a context whose may method reports the permissions for one key.
-	async forKey(key) {
+	// forKey returns a context whose may method reports the permissions for one key, which has the given type.
+	async forKey(key, type) {
 		const { permissions } = this.app;
 		const allowed = Object.keys(permissions).filter((name) => permissions[name]);
-		return this.#with({ permissions: await api.permissionsForKey(key, allowed, this.signal) });
+		return this.#with({ type, permissions: await api.permissionsForKey(key, allowed, this.signal) });
 	}
 
 	// withConsent returns a context for a change of many commands, which asks for production confirmation only once.
@@ -135,7 +135,7 @@ export class Context {
 
 	// keyCount returns the number of keys in the database across all masters, or null if DBSIZE is denied.
 	async keyCount() {
-		const sizes = (await this.masters()).map((node) => this.runAll([['DBSIZE']], { node }));
+		const sizes = (await this.masters()).map((node) => this.forNode(node).runOptional([['DBSIZE']]));
 		const known = (await Promise.all(sizes)).flat().filter((n) => typeof n === 'number');
 		return known.length > 0 ? known.reduce((sum, n) => sum + n, 0) : null;
 	}
@@ -143,8 +143,8 @@ export class Context {
 	// masters returns the addresses of a cluster's masters, or [undefined] for the configured server alone. In a durable
 	// cluster, undefined stands for the configured shard, so that it causes an error if it has no leader.
 	async masters() {
-		const [nodes] = await this.runAll([['CLUSTER', 'NODES']]);
-		if (typeof nodes !== 'string') {
+		const [nodes] = await this.runOptional([['CLUSTER', 'NODES']]);
+		if (!nodes) {
 			return [undefined];
 		}
 		const all = nodes
@@ -158,6 +158,7 @@ export class Context {
 			return [undefined, ...masters.filter((node) => node[0] !== id && node[0] !== masterID).map(hostOf)];
 		}
 		const found = masters.map(hostOf);
-		return found.length > 1 && found.every((host) => !host.startsWith(':')) ? found : [undefined];
+		const isAlone = masters.every((node) => node[2].includes('myself'));
+		return isAlone || found.some((host) => host.startsWith(':')) ? [undefined] : found;
 	}
 }

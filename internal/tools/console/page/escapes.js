@@ -14,13 +14,9 @@ export const withEscapes = (value) =>
 		.replace(/(?<!^)\\x20(?!$)/g, ' ')
 		.replaceAll('\\x0a', value instanceof Bytes ? '$&' : '\n');
 
-// printable renders at most limit characters of a string, or of the prefix of one. It marks the use of escapes.
-export function printable(string, limit = Infinity) {
-	const value = string.prefix ?? string;
-	const text = needsEscapes(value) ? withEscapes(value) : String(value);
-	const shown = text.slice(0, limit) + (text.length > limit || string.prefix ? '…' : '');
-	return needsEscapes(value) ? [h('span.type', 'escapes'), ' ', shown] : shown;
-}
+// printable renders a string, and marks the use of escapes.
+export const printable = (value) =>
+	needsEscapes(value) ? [h('span.type', 'escapes'), ' ', withEscapes(value)] : String(value);
 
 // fits reports whether a field can hold a value as text.
 const fits = (control, value) =>
@@ -52,11 +48,7 @@ export class EscapeSwitch {
 	}
 
 	read(control) {
-		return this.parse(control.value);
-	}
-
-	parse(text) {
-		return this.#isOn ? Bytes.parse(text).simplify() : text;
+		return this.#isOn ? Bytes.parse(control.value).simplify() : control.value;
 	}
 
 	#format(control, value) {

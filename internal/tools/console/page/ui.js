@@ -1,5 +1,7 @@
 // UI components and number formats. Strings always become text nodes; no code in the page parses strings as HTML.
 
+import { act } from './action.js';
+
 // h creates an element: h('div.card', { id: 'a', onclick: f }, 'text', child, [more], null). Names after dots are
 // classes. Attributes that begin with "on" are listeners; true sets a boolean attribute and false omits it.
 /**
@@ -31,7 +33,9 @@ function build(el, tag, parts) {
 			continue;
 		}
 		for (const [name, value] of Object.entries(part)) {
-			if (name.startsWith('on')) {
+			if (name === 'onclick' && el instanceof HTMLButtonElement) {
+				el.addEventListener('click', (event) => act(el, () => value(event)));
+			} else if (name.startsWith('on')) {
 				el.addEventListener(name.slice(2), value);
 			} else if (name === 'value') {
 				el.value = value;
@@ -50,8 +54,13 @@ export const button = (text, onclick, attributes = {}) => h('button', { type: 'b
 export const plainButton = (text, onclick, attributes = {}) => button(text, onclick, { class: 'plain', ...attributes });
 
 // form is like h for a form that calls submit instead of loading a page.
-export const form = (tag, submit, ...parts) =>
-	h(tag, { onsubmit: (event) => (event.preventDefault(), submit(event)) }, ...parts);
+export function form(tag, submit, ...parts) {
+	const onsubmit = (event) => {
+		event.preventDefault();
+		act(event.submitter ?? event.target, () => submit(event));
+	};
+	return h(tag, { onsubmit }, ...parts);
+}
 
 // select returns a drop-down list. An option is a text, [value, text], or false to leave it out.
 export function select(attributes, options) {
@@ -133,6 +142,9 @@ export function duration(seconds) {
 	const rest = parts[first + 1] && Math.floor((seconds % size) / parts[first + 1][1]);
 	return Math.floor(seconds / size) + ' ' + unit + (rest ? ' ' + rest + ' ' + parts[first + 1][0] : '');
 }
+
+// share formats a fraction as a percentage.
+export const share = (fraction) => (100 * fraction).toFixed(1) + ' %';
 
 // micros formats a duration given in microseconds.
 export function micros(n) {
@@ -228,6 +240,9 @@ export function redraw(parent, ...children) {
 	}
 }
 
+// closeDialogs cancels the dialogs, which belong to the page that the user leaves.
+export const closeDialogs = () => document.querySelectorAll('dialog').forEach((el) => el.matches('.job') || el.close());
+
 // dialog shows a modal dialog. It resolves to the form's values by field name, or to null if canceled. other labels an
 // extra button, which resolves to 'other'. With an empty action, the dialog has only a Close button.
 //
@@ -269,10 +284,14 @@ export const confirm = (title, question, action) =>
 // same input. It resolves to the result of save, or to null if canceled.
 export async function saveDialog(title, body, action, save) {
 	const problem = h('p.error', { role: 'alert' });
+	const { hash } = location;
 	for (let values; (values = await dialog(title, [body, problem], { action }));) {
 		try {
 			return await save(values);
 		} catch (error) {
+			if (error.name === 'AbortError' || location.hash !== hash) {
+				throw error; // the user has left the page
+			}
 			problem.textContent = error.message;
 		}
 	}

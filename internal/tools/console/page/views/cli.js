@@ -57,12 +57,13 @@ export default {
 			'aria-label': 'Completions',
 			hidden: true,
 		});
-		const stop = button('Stop (Ctrl+C)', () => running?.abort(), { hidden: true });
+		const stop = button('Stop (Ctrl+C)', interrupt, { hidden: true });
 		const form = h('form', promptLabel, h('div.typing', ghost, input), stop);
 		el.append(h('section.card', output, form, completionList, summary));
 
 		let running = null; // AbortController of the running line
 		let isStopped = false; // the rest of the entered lines must not run
+		let interrupts = 0;
 		let historyIndex = history.length; // position in history
 		let draft = ''; // the input before the user started to browse the history
 		let lines = []; // completions, followed by the original input
@@ -97,12 +98,19 @@ export default {
 			showHint();
 			entered.forEach((line) => line.trim() && history.at(-1) !== line && history.push(line));
 			historyIndex = history.length;
+			const before = interrupts;
 			queue = queue.then(async () => {
-				isStopped = false;
+				isStopped = interrupts > before;
 				for (const line of entered) {
 					await (isStopped || ctx.signal.aborted ? print(`(not run) ${line}\n`, 'failed') : execute(line));
 				}
 			});
+		}
+
+		// interrupt stops the running line, and with it the lines that were entered meanwhile.
+		function interrupt() {
+			interrupts++;
+			running?.abort();
 		}
 
 		async function execute(line) {
@@ -252,7 +260,7 @@ export default {
 			} else if (key === 'ArrowUp' || key === 'ArrowDown') {
 				recall(key === 'ArrowUp' ? -1 : 1);
 			} else if (key === 'Ctrl+c' && running) {
-				running.abort();
+				interrupt();
 			} else if (key === 'Ctrl+c' && !selected) {
 				input.value = '';
 				showHint();

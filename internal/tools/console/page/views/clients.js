@@ -30,6 +30,9 @@ const flagsText = (client) =>
 
 const nameOf = (client) => client.name || client.addr;
 
+// isInternal reports whether a client is the one through which a follower applies its Raft log.
+const isInternal = ({ name, flags }) => name === 'raft-log' && flags.includes('M');
+
 const command = (client) => (client.cmd === 'NULL' ? '–' : client.cmd.replace('|', ' ').toUpperCase());
 
 /** @type {View} */
@@ -44,7 +47,8 @@ export default {
 		let clients = []; // parsed lines, each with its node
 		const nodes = new Nodes(ctx);
 		const number = (title, name, format) => numberColumn(title, (client) => Number(client[name]), format);
-		const killButton = (client) => rowButton(ctx, 'CLIENT KILL', 'Disconnect', nameOf(client), () => kill(client));
+		const killButton = (client) =>
+			!isInternal(client) && rowButton(ctx, 'CLIENT KILL', 'Disconnect', nameOf(client), () => kill(client));
 		const list = table(
 			[
 				{
@@ -73,8 +77,8 @@ export default {
 			'aria-label': 'Find',
 			oninput: show,
 		});
-		const state = h('span.muted', { role: 'status' });
-		el.append(h('div.tools', search, nodes.selector, state), nodes.errors, h('section.card', list.el));
+		const state = h('span.muted.data', { role: 'status' });
+		el.append(h('div.tools', search, nodes.selector, state), nodes.errors, h('section.card.data', list.el));
 
 		async function kill(client) {
 			const name = nameOf(client);

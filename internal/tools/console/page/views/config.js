@@ -1,7 +1,6 @@
 // The configuration view: each parameter with its value, description and default.
 
 import { pairs, parameters } from '../api.js';
-import { refreshNow } from '../refresh.js';
 import { button, count, dialog, field, h, saveDialog, select, table } from '../ui.js';
 import { mayHaveFile, report } from './nodes.js';
 import { askScope, SettingsNodes } from './scopes.js';
@@ -64,12 +63,12 @@ export default {
 		const onlyChanged = h('input', { type: 'checkbox', onchange: show });
 		const showMinor = h('input', { type: 'checkbox', name: 'minor', onchange: show });
 		const minorLabel = h('label', { hidden: true }, showMinor, ' Show unused and hidden');
-		const state = h('span.muted', { role: 'status' });
-		const rewrite = button('Save to file', () => ctx.try(save), { hidden: true });
+		const state = h('span.muted.data', { role: 'status' });
+		const rewrite = button('Save to file', save, { hidden: true, class: 'data' });
 		el.append(
 			h('div.tools', search, groups, h('label', onlyChanged, ' Modified only'), minorLabel),
 			h('div.tools', nodes.selector, state, ctx.may('CONFIG REWRITE') && rewrite),
-			h('section.card', list.el),
+			h('section.card.data', list.el),
 		);
 
 		function editor(row) {
@@ -95,7 +94,6 @@ export default {
 			await saveDialog(row.name, [about, field('Value', {}, control), scope.el], 'Change', async ({ value }) => {
 				const { targets, lasts } = scope.chosen();
 				const failures = await nodes.setParameter(targets, row.name, row.value, value, describeValue);
-				refreshNow();
 				if (failures) {
 					const isOwnNode = targets.some(({ host }) => host === '');
 					if (row.name === 'requirepass' && ctx.app.session.user === 'default' && isOwnNode) {

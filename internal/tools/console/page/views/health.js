@@ -26,7 +26,7 @@ export const isStandbySiteBehind = (info) =>
 
 // Each rule's find takes the current and the previous INFO (absent at first), and returns [problem, advice] or a falsy
 // value. bad marks problems that lose data or reject clients, note marks recommendations, and the rest are warnings.
-// link marks replication rules, which topology/problems.js covers when all nodes are inspected.
+// raft marks the rules that stand in for RAFT STATUS if the user may not run it.
 const rules = [
 	{
 		bad: true,
@@ -46,21 +46,11 @@ const rules = [
 	},
 	{
 		bad: true,
-		link: true,
+		raft: true,
 		find: (info) =>
 			info.raft_has_quorum === 0 && [
 				'The Raft group has no leader, so it serves neither reads nor writes.',
 				'Topology shows which nodes are missing.',
-			],
-	},
-	{
-		bad: true,
-		link: true,
-		find: (info) =>
-			info.raft_has_quorum === 1 &&
-			info.raft_is_leader === 0 && [
-				`The console cannot reach or log in to the leader ${info.raft_leader}.`,
-				'These are the figures of another node. Keys are available only on the leader.',
 			],
 	},
 	{
@@ -72,30 +62,20 @@ const rules = [
 			],
 	},
 	{
-		link: true,
+		raft: true,
 		find: (info) =>
-			info.raft_has_quorum === 1 &&
-			info.raft_voters_reachable < info.raft_voters && [
-				`Only ${info.raft_voters_reachable} of the ${info.raft_voters} voters of the Raft group are reachable.`,
+			info.raft_is_leader === 1 &&
+			(info.raft_voters_reachable < info.raft_voters || info.raft_standbys_reachable < info.raft_standbys) && [
+				'Not all nodes of the Raft group are reachable.',
 				'Topology shows which nodes are missing.',
 			],
 	},
 	{
-		link: true,
+		raft: true,
 		find: (info) =>
 			isStandbySiteBehind(info) && [
 				'No standby has the recent writes.',
 				'Topology shows the lag, and which nodes are missing.',
-			],
-	},
-	{
-		bad: true,
-		link: true,
-		find: (info) =>
-			!info.raft_group &&
-			info.master_link_status === 'down' && [
-				`This replica is disconnected from its master ${info.master_host}:${info.master_port}.`,
-				'Check that the master is running and reachable, and that masterauth is correct.',
 			],
 	},
 	{
@@ -192,15 +172,6 @@ const rules = [
 			],
 	},
 	{
-		link: true,
-		find: (info) =>
-			info.role === 'master' &&
-			laggingReplicas(info).length > 0 && [
-				`Replicas are lagging: ${laggingReplicas(info).join(', ')}.`,
-				'Check their load and their network connection to this server.',
-			],
-	},
-	{
 		find: (info) =>
 			info.maxclients > 0 &&
 			info.connected_clients > 0.8 * info.maxclients && [
@@ -234,15 +205,10 @@ const rules = [
 	},
 ];
 
-function laggingReplicas(info) {
-	const late = numbered(info, 'slave').filter(([, r]) => r.lag > 10 || r.state !== 'online');
-	return late.map(([, r]) => `${r.ip}:${r.port} (${r.state === 'online' ? duration(r.lag) : r.state})`);
-}
-
-// findings applies the rules and returns [{bad, note, text, advice}].
-export function findings(info, before, links = true) {
+// serverFindings applies the rules and returns [{bad, note, text, advice}].
+export function serverFindings(info, before, knowsRaft) {
 	return rules.flatMap((rule) => {
-		const found = (links || !rule.link) && rule.find(info, before);
+		const found = !(knowsRaft && rule.raft) && rule.find(info, before);
 		return found ? [{ bad: Boolean(rule.bad), note: rule.note, text: found[0], advice: found[1] }] : [];
 	});
 }

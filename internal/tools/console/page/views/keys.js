@@ -1,6 +1,7 @@
 // The keys view: a searchable tree of key names, and a panel with the value of the selected key.
 
-import { Bytes, ReplyError, displayName } from '../api.js';
+import { attempt } from '../action.js';
+import { Bytes, displayName } from '../api.js';
 import { refreshNow } from '../refresh.js';
 import { button, count, duration, form, h, plural, select } from '../ui.js';
 import { createKey } from './keys/create.js';
@@ -41,21 +42,28 @@ export default {
 	],
 
 	mount(el, ctx) {
+		const names = ctx.withStatus();
 		const details = new Details(ctx, () => tree.draw());
 		const tree = new Tree({ open: (key) => ctx.go('keys', key), details: (keys) => details.forKeys(keys) });
 		const pattern = h('input', {
 			type: 'search',
 			name: 'pattern',
-			placeholder: 'Pattern (user:*) or part of a name',
+			placeholder: 'Part of a name, or a pattern with *',
 			'aria-label': 'Pattern',
 			autocomplete: 'off',
 			spellcheck: 'false',
 		});
 		const types = values.filter(({ read }) => ctx.may(read)).map(({ type }) => [type, typeTitle(type)]);
-		const type = select({ name: 'type', 'aria-label': 'Type', onchange: search }, [['', 'All types'], ...types]);
-		const order = select({ name: 'order', 'aria-label': 'Order', onchange: () => show() }, Object.keys(orders));
+		const type = select({ name: 'type', 'aria-label': 'Type', onchange: () => search() }, [
+			['', 'All types'],
+			...types,
+		]);
+		const order = select(
+			{ name: 'order', 'aria-label': 'Order', onchange: () => attempt(show) },
+			Object.keys(orders),
+		);
 		const state = h('span', { role: 'status' });
-		const more = button('Load more', () => read());
+		const more = button('Load more', read);
 		const stop = button('Stop', () => loading.abort());
 		const changed = () => {
 			search();
@@ -69,9 +77,9 @@ export default {
 		const openBulkActions = () => {
 			el.classList.add('chosen');
 			// A search for shop: also finds workshop:1, which is too much to suggest for a deletion.
-			const typed = pattern.value.trim();
-			const prefix = typed || tree.prefix;
-			const suggested = /[*?[]/.test(typed) ? typed : prefix && escapeGlob(prefix) + '*';
+			const suggested = pattern.value.trim()
+				? glob(pattern.value, '')
+				: tree.prefix && escapeGlob(tree.prefix, '', '*');
 			const filter = { pattern: suggested, type: type.value };
 			showBulkActions(panel, ctx, filter, { changed, close: () => ctx.onpath(ctx.path) });
 		};
@@ -81,62 +89,59 @@ export default {
 			button('Bulk actions', openBulkActions),
 		);
 		const panel = h('section.card.value', { 'aria-label': 'Value' });
-		const find = form('form.find', search, { role: 'search' }, pattern, type, order);
+		const submit = () => {
+			search();
+			attempt(() => findExact(pattern.value));
+		};
+		const find = form('form.find', submit, { role: 'search' }, pattern, type, order);
 		const footer = h('footer', state, more, stop, tools);
-		el.append(h('div.browser', h('section.card.names', { 'aria-label': 'Names' }, find, tree.el, footer), panel));
+		const list = h('section.card.names', { 'aria-label': 'Names' }, find, names.status.el, tree.el, footer);
+		el.append(h('div.browser', list, panel));
 
 		let scan;
 		let total = null;
 		let loading = new AbortController();
-		let searching = new AbortController();
 
 		function search() {
-			loading.abort();
-			searching.abort();
-			searching = new AbortController();
-			scan = new Scan(ctx.withSignal(searching.signal), glob(pattern.value), type.value);
+			scan?.ctx.cancel();
+			scan = new Scan(names.child(), glob(pattern.value), type.value);
 			details.clear();
-			findExact(pattern.value);
+			tree.show([]);
 			read();
 		}
 
 		// findExact opens the key with exactly the typed name, without waiting for the scan.
 		async function findExact(typed) {
-			const started = scan;
-			const names = [typed, typed.trim(), typed.includes('\\') && Bytes.parse(typed).simplify()].filter(Boolean);
-			if (names.length === 0) {
-				return;
+			const [started, { path }] = [scan, ctx];
+			const all = [typed, typed.trim(), typed.includes('\\') && Bytes.parse(typed).simplify()].filter(Boolean);
+			const types = await ctx.runOptional(all.map((name) => ['TYPE', name]));
+			const key = all.find((_, i) => (type.value ? types[i] === type.value : types[i] && types[i] !== 'none'));
+			const hasMovedOn = started !== scan || path !== ctx.path || document.querySelector('dialog');
+			if (key !== undefined && !hasMovedOn) {
+				scan.add(key);
+				ctx.go('keys', key);
 			}
-			await ctx.try(async () => {
-				const types = await ctx.runAll(names.map((name) => ['TYPE', name]));
-				const key = names.find((_, i) => typeof types[i] === 'string' && types[i] !== 'none');
-				if (key !== undefined && started === scan && (!type.value || types.includes(type.value))) {
-					scan.add(key);
-					ctx.go('keys', key);
-				}
-			});
 		}
 
-		async function read() {
-			loading = new AbortController();
-			const started = loading;
+		function read() {
+			const { signal } = (loading = new AbortController());
 			const current = scan;
 			let drawnAt = 0;
-			const progress = (last) => {
-				if (current === scan && (last || performance.now() - drawnAt > 200)) {
-					show(last);
+			const progress = () => {
+				if (performance.now() - drawnAt > 200) {
+					show(false);
+					showStatus(true);
 					drawnAt = performance.now();
-					showStatus(!last);
 				}
 			};
-			const isLoaded = await current.ctx.try(() =>
-				current.more(batchSize, started.signal, () => progress(false)),
-			);
-			progress(true);
-			if (!isLoaded && current === scan) {
-				state.textContent = 'Loading the keys failed.'; // a count would suggest that there are no others
-				more.hidden = true;
-			}
+			[state.textContent, more.hidden, stop.hidden] = ['', true, false];
+			current.ctx.load(async () => {
+				total ??= await current.ctx.keyCount();
+				await current.more(batchSize, signal, progress);
+				await show();
+				current.ctx.signal.throwIfAborted();
+				showStatus(false);
+			});
 		}
 
 		// show renders the tree of names. Other orders are rendered only when loading has finished.
@@ -146,12 +151,10 @@ export default {
 			if (!by) {
 				tree.show(scan.keys.values());
 			} else if (last) {
-				await ctx.try(async () => {
-					const sorted = await details.sort([...scan.keys.values()], by);
-					if (current === scan && by === orders[order.value]) {
-						tree.list(sorted);
-					}
-				});
+				const sorted = await details.sort([...scan.keys.values()], by);
+				if (current === scan && by === orders[order.value]) {
+					tree.list(sorted);
+				}
 			}
 		}
 
@@ -170,16 +173,14 @@ export default {
 			tree.select(key);
 			showKey(panel, ctx, key, changed);
 		};
-		ctx.try(async () => {
-			total = await ctx.keyCount();
-		});
 		search();
 		ctx.onpath(ctx.path);
-		ctx.every(detailsInterval, async () => {
+		const period = () => (details.unknown.length > 0 ? 0 : detailsInterval);
+		names.every(period, async () => {
 			const { visible } = details;
 			await details.fetch(visible);
-			const names = visible.map(displayName);
-			const gone = names.filter((name) => details.known.get(name)?.type === 'none' && scan.keys.delete(name));
+			const isGone = (name) => details.known.get(name)?.type === 'none' && scan.keys.delete(name);
+			const gone = visible.map(displayName).filter(isGone);
 			if (gone.length > 0) {
 				showStatus(!stop.hidden);
 				await show();
@@ -199,16 +200,16 @@ class Details {
 	}
 
 	clear() {
-		this.known = new Map(); // {type, ttl, memory} by display name; null while loading
+		this.known = new Map(); // {type, ttl, memory} by display name
+	}
+
+	// unknown are the visible keys that have no details yet.
+	get unknown() {
+		return this.visible.filter((key) => !this.known.has(displayName(key)));
 	}
 
 	forKeys(keys) {
 		this.visible = keys;
-		clearTimeout(this.timer); // debounce, to skip the rows that scroll past
-		const unknown = keys.filter((key) => !this.known.has(displayName(key)));
-		if (unknown.length > 0) {
-			this.timer = setTimeout(() => this.fetch(unknown), 80);
-		}
 		return new Map(keys.map((key) => [key, describe(this.known.get(displayName(key)))]));
 	}
 
@@ -224,20 +225,13 @@ class Details {
 
 	async fetch(keys) {
 		const { known } = this;
-		if (keys.length === 0) {
-			return;
-		}
-		keys.map(displayName).forEach((name) => known.set(name, known.get(name) ?? null));
-		await this.ctx.try(async () => {
-			const [replies, sizes] = await Promise.all([
-				this.ctx.runAll(keys.flatMap((key) => ['TYPE', 'PTTL'].map((command) => [command, key]))),
-				this.ctx.may('MEMORY USAGE') ? measure(this.ctx, keys) : [],
-			]);
-			keys.forEach((key, i) => {
-				const [type, ttl] = replies.slice(2 * i, 2 * i + 2).map((r) => (r instanceof ReplyError ? null : r));
-				known.set(displayName(key), { type, ttl, memory: sizes[i] });
-			});
-		});
+		const [replies, sizes] = await Promise.all([
+			this.ctx.runOptional(keys.flatMap((key) => ['TYPE', 'PTTL'].map((command) => [command, key]))),
+			this.ctx.may('MEMORY USAGE') ? measure(this.ctx, keys) : [],
+		]);
+		keys.forEach((key, i) =>
+			known.set(displayName(key), { type: replies[2 * i], ttl: replies[2 * i + 1], memory: sizes[i] }),
+		);
 		this.onLoad();
 	}
 }

@@ -3,9 +3,8 @@
 import { pairs } from '../api.js';
 import { chart } from '../chart.js';
 import { parseInfo } from '../info.js';
-import { refreshNow } from '../refresh.js';
 import { formatSecond } from '../time.js';
-import { abbreviate, button, column, confirm, dialog, h, micros, numberColumn, plainButton, table } from '../ui.js';
+import { abbreviate, button, column, dialog, h, micros, numberColumn, plainButton, share, table } from '../ui.js';
 import { Nodes, describeThreshold } from './nodes.js';
 
 const period = 5000;
@@ -29,7 +28,7 @@ function statistics(infos) {
 
 const label = (command) => command.name.replace('|', ' ').toUpperCase();
 
-const shareCell = (value) => [h('meter', { value, 'aria-label': 'Share of time' }), (100 * value).toFixed(1) + ' %'];
+const shareCell = (value) => [h('meter', { value, 'aria-label': 'Share of time' }), share(value)];
 
 /** @type {View} */
 export default {
@@ -41,8 +40,7 @@ export default {
 
 	mount(el, ctx) {
 		const time = (title, name) => numberColumn(title, (c) => c[name], micros);
-		const name = (text, c) =>
-			ctx.may('LATENCY HISTOGRAM') ? plainButton(text, () => ctx.try(() => showHistogram(c))) : text;
+		const name = (text, c) => (ctx.may('LATENCY HISTOGRAM') ? plainButton(text, () => showHistogram(c)) : text);
 		const nodes = new Nodes(ctx);
 		const list = table(
 			[
@@ -56,13 +54,13 @@ export default {
 			],
 			{ label: 'Commands' },
 		);
-		const events = h('div.charts');
-		const state = h('span.muted');
+		const events = h('div.charts.data');
+		const state = h('span.muted.data');
 		const change = button('Change threshold', changeThreshold);
 		const reset = button('Reset', clear, { hidden: true });
 		el.append(
 			nodes.errors,
-			h('section.card', h('div.tools', h('h2', 'Commands'), nodes.selector), list.el),
+			h('section.card', h('div.tools', h('h2', 'Commands'), nodes.selector), h('div.data', list.el)),
 			...(ctx.may('LATENCY LATEST')
 				? [h('div.tools', h('h2', 'Latency events'), state, ctx.may('CONFIG SET') && change, reset), events]
 				: []),
@@ -70,7 +68,13 @@ export default {
 
 		// showHistogram shows the latency distribution of a command.
 		async function showHistogram(command) {
-			const [[, about]] = pairs(await ctx.forNode(command.node.host).run('LATENCY', 'HISTOGRAM', command.name));
+			const [, about] =
+				pairs(await ctx.forNode(command.node.host).run('LATENCY', 'HISTOGRAM', command.name))[0] ?? [];
+			if (!about) {
+				throw new Error(
+					`${label(command)} has no latencies: the statistics were reset, or latency-tracking is off.`,
+				);
+			}
 			const [, histogram] = pairs(about).find(([name]) => name === 'histogram_usec');
 			let before = 0;
 			const bars = pairs(histogram).map(([limit, upTo]) => {
@@ -102,14 +106,14 @@ export default {
 			const replies = await nodes.run('LATENCY', 'LATEST');
 			const latest = replies.flatMap(({ node, reply }) => reply.map(([name]) => ({ node, name })));
 			const histories = await Promise.all(
-				latest.map(({ node, name }) => ctx.forNode(node.host).runAll([['LATENCY', 'HISTORY', name]])),
+				latest.map(({ node, name }) => ctx.forNode(node.host).runOptional([['LATENCY', 'HISTORY', name]])),
 			);
 			reset.hidden = latest.length === 0 || !ctx.may('LATENCY RESET');
 			events.replaceChildren(
 				...latest.map(({ node, name }, i) => {
 					const title = nodes.all.length > 1 ? `${name}, ${node.name}` : name;
 					const card = chart(title, (ms) => micros(ms * 1000));
-					const history = Array.isArray(histories[i][0]) ? histories[i][0] : [];
+					const history = histories[i][0] ?? [];
 					if (history.length) {
 						// Draw each event as a spike from zero.
 						const points = history.flatMap(([time, ms]) => [
@@ -134,15 +138,11 @@ export default {
 		function changeThreshold() {
 			const label = 'Milliseconds (0 turns the monitor off)';
 			const suggest = (value) => (value > 0 ? value : 100);
-			ctx.try(() => nodes.changeThreshold(threshold, 'Latency monitor threshold', label, 0, suggest));
+			return nodes.changeThreshold(threshold, 'Latency monitor threshold', label, 0, suggest);
 		}
 
-		async function clear() {
-			const question = 'All recorded latency events will be deleted from the server.';
-			if (await confirm('Reset latency events?', question, 'Reset')) {
-				await ctx.try(() => nodes.run('LATENCY', 'RESET'));
-				refreshNow();
-			}
+		function clear() {
+			return nodes.resetLog('Reset latency events?', 'All latency events will be deleted.', ['LATENCY', 'RESET']);
 		}
 
 		ctx.every(period, load);

@@ -2,8 +2,7 @@
 
 import { displayName } from '../api.js';
 import { evictionPolicy, parseInfo } from '../info.js';
-import { formatSecond } from '../time.js';
-import { button, bytes, count, h, numberColumn, plural, table } from '../ui.js';
+import { button, bytes, count, h, numberColumn, plural, select, table } from '../ui.js';
 import { summaryCommands } from './keys/key.js';
 import { scan } from './keys/scan.js';
 import { measure, samples, sizeText } from './keys/sizes.js';
@@ -25,6 +24,9 @@ const advice = {
 };
 const bigKeyBytes = 1 << 20; // keys from this size on get advice
 
+// The sizes by which prefixes and keys can be ranked.
+const rankings = { 'By total size': ({ size }) => size, 'By resident size': ({ size, cold }) => size - cold };
+
 /** @type {View} */
 export default {
 	name: 'memory',
@@ -34,13 +36,11 @@ export default {
 	uses: ['INFO', 'DBSIZE', 'TYPE', ...hotKeyCommands],
 
 	mount(el, ctx) {
-		const state = h('span.muted', { role: 'status' });
-		const stop = button('Stop', () => {
-			measuring.abort();
-			state.textContent += ' Stopped.';
-		});
-		const again = button('Measure again', () => begin());
-		const tree = h('div');
+		const state = h('span.muted.results', { role: 'status' });
+		const stop = button('Stop', () => (isStopped = true));
+		const again = button('Measure again', begin);
+		const ranking = select({ 'aria-label': 'Ranking', hidden: true, onchange: show }, Object.keys(rankings));
+		const tree = h('div.results');
 		const biggest = table(
 			[
 				{ title: 'Key', cell: ({ key }) => keyButton(ctx, key) },
@@ -60,7 +60,7 @@ export default {
 		);
 		const hot = hotKeys(ctx);
 		el.append(
-			h('section.card', h('h2', 'By prefix'), h('div.actions', state, again, stop), tree),
+			h('section.card', h('h2', 'By prefix'), h('div.actions', state, ranking, again, stop), tree),
 			h(
 				'section.card',
 				h('h2', 'Biggest keys'),
@@ -68,103 +68,107 @@ export default {
 					'p.muted',
 					'Big keys slow down commands and cannot be split across nodes. Keys below 1 MB need no attention.',
 				),
-				biggest.el,
+				h('div.results', biggest.el),
 			),
 			hot.el,
 		);
 
-		let measuring = new AbortController();
-		function begin() {
-			measuring.abort();
-			measuring = new AbortController();
-			const inner = ctx.withSignal(measuring.signal);
-			stop.hidden = false;
-			again.hidden = true;
-			const started = measuring;
-			inner
-				.try(() => measureAll(inner))
-				.then(() => {
-					if (started === measuring) {
-						stop.hidden = true;
-						again.hidden = false;
-					}
-				});
+		let measuring = ctx.child();
+		let census = new Census();
+		let isStopped = false;
+
+		function show() {
+			const { cold } = census.prefixes.merged.root;
+			ranking.hidden = cold === 0;
+			census.prefixes.draw(rankings[ranking.value]);
+			tree.replaceChildren(census.prefixes.el);
+			biggest.show(census.biggest[ranking.selectedIndex]);
+			hot.show(census.busiest);
 		}
 
-		async function measureAll(inner) {
-			const total = await ctx.keyCount();
-			const prefixes = new Prefixes();
-			let seen = 0;
-			let failed = 0; // keys that could not be measured
-			let lastError = '';
-			let isPartial = false; // the server has withheld names
-			const frequencies = ctx.may('INFO') && evictionPolicy(parseInfo(await ctx.run('INFO')))?.includes('lfu');
-			let top = [];
-			let busiest = [];
-			let drawnAt = 0;
-			tree.replaceChildren(prefixes.el);
-			const draw = (done) => {
-				prefixes.draw();
-				biggest.show(top);
-				if (frequencies) {
-					hot.show(busiest);
-				}
-				const { keys, cold } = prefixes.root;
-				const isAll = failed === 0 && !isPartial;
-				state.textContent = [
-					done
-						? `${plural(keys, 'key')}${isAll ? ', all' : ''} measured. As of ${formatSecond(Date.now())}.`
-						: `${count(seen)} of ${plural(total ?? seen, 'key')} measured so far.`,
-					cold > 0 ? `The sizes include ${bytes(cold)} of cold values on disk.` : '',
-					isPartial ? 'Keys that your user may not see are left out.' : '',
-					failed > 0 ? `Left out: ${plural(failed, 'key')} (${lastError}).` : '',
-				].join(' ');
-				drawnAt = performance.now();
-			};
-			for await (const { keys, node, hasHidden } of scan(inner, '*', { most: batchSize, findHidden: true })) {
-				isPartial ||= hasHidden;
-				const sizes = await measure(inner, keys, node);
-				sizes.forEach((found, i) => {
-					if (found instanceof Error) {
-						failed++;
-						lastError = found.message;
-					} else if (found) {
-						prefixes.add(keys[i], found);
+		function begin() {
+			measuring.cancel();
+			measuring = ctx.child();
+			[isStopped, stop.hidden, again.hidden] = [false, false, true];
+			measuring.load(async () => {
+				census = new Census();
+				state.textContent = '';
+				const total = await ctx.keyCount();
+				let drawnAt = 0;
+				for await (const seen of census.take(ctx)) {
+					state.textContent = `${count(seen)} of ${plural(total ?? seen, 'key')} measured so far.`;
+					if (isStopped) {
+						break;
 					}
-				});
-				const commands = frequencies ? keys.map((key) => ['OBJECT', 'FREQ', key]) : [];
-				const uses = frequencies ? await inner.runAll(commands, { node }) : [];
-				const found = keys.map((key, i) => ({ key, node, uses: uses[i], ...sizes[i] }));
-				top = mergeTop(top, found, 'size');
-				busiest = mergeTop(busiest, found, 'uses');
-				await describe(inner, top);
-				seen += keys.length;
-				if (performance.now() - drawnAt > redrawInterval) {
-					draw(false);
+					if (performance.now() - drawnAt > redrawInterval) {
+						show();
+						drawnAt = performance.now();
+					}
 				}
-			}
-			draw(true);
+				show();
+				state.textContent = census.summary(isStopped);
+				[stop.hidden, again.hidden] = [true, false];
+			});
 		}
 		begin();
 	},
 };
 
-// mergeTop merges found into the top list, ranked by the field by: 'size' or 'uses'.
+// Census is one measurement of all keys.
+class Census {
+	prefixes = new Prefixes();
+	biggest = Object.values(rankings).map(() => []);
+	busiest = []; // empty without an LFU policy
+	denied = 0; // keys that the user may not measure
+	isPartial = false; // the server has withheld names
+
+	// take measures the keys, and yields the number that it has seen after each batch.
+	/** @param {Context} ctx */
+	async *take(ctx) {
+		const isLFU = ctx.may('INFO') && evictionPolicy(parseInfo(await ctx.run('INFO')))?.includes('lfu');
+		let seen = 0;
+		for await (const { keys, node, hasHidden } of scan(ctx, '*', { most: batchSize, findHidden: true })) {
+			const at = ctx.forNode(node);
+			const sizes = await measure(at, keys);
+			const uses = await at.settle(isLFU ? keys.map((key) => ['OBJECT', 'FREQ', key]) : []); // only caches may have it
+			const found = keys.map((key, i) => ({ key, uses: uses[i]?.reply, ...sizes[i] })).filter(({ size }) => size);
+			found.forEach((entry) => this.prefixes.add(entry.key, entry));
+			this.isPartial ||= hasHidden;
+			this.denied += sizes.filter((size) => size === undefined).length;
+			this.biggest = Object.values(rankings).map((by, i) => mergeTop(this.biggest[i], found, by));
+			this.busiest = mergeTop(this.busiest, found, ({ uses }) => uses);
+			await describe(at, this.biggest.flat());
+			yield (seen += keys.length);
+		}
+	}
+
+	summary(isStopped) {
+		const { keys, cold } = this.prefixes.merged.root;
+		const isAll = !isStopped && this.denied === 0 && !this.isPartial;
+		return [
+			`${plural(keys, 'key')}${isAll ? ', all' : ''} measured. The sizes are the server’s estimates.`,
+			cold > 0 ? `They include ${bytes(cold)} of cold values on disk.` : '',
+			isStopped ? 'Stopped: the other keys are left out.' : '',
+			this.isPartial ? 'Keys that your user may not see are left out.' : '',
+			this.denied > 0 ? `Left out: ${plural(this.denied, 'key')} that your user may not measure.` : '',
+		].join(' ');
+	}
+}
+
+// mergeTop merges found into the top list, ranked by the function by.
 function mergeTop(top, found, by) {
 	const known = new Set(top.map(({ key }) => displayName(key))); // SCAN may return a key twice
-	const fresh = found.filter((entry) => typeof entry[by] === 'number' && !known.has(displayName(entry.key)));
-	return [...top, ...fresh].sort((a, b) => b[by] - a[by]).slice(0, topCount);
+	const fresh = found.filter((entry) => by(entry) !== undefined && !known.has(displayName(entry.key)));
+	return [...top, ...fresh].sort((a, b) => by(b) - by(a)).slice(0, topCount);
 }
 
 // describe adds each key's type, and sets estimated if the key has more elements than were sampled.
 /** @param {Context} ctx */
 async function describe(ctx, top) {
-	for (const entry of top.filter(({ type }) => !type)) {
-		const [type] = await ctx.runAll([['TYPE', entry.key]], { node: entry.node });
-		entry.type = String(type);
-		if (type !== 'string' && !entry.cold && summaryCommands[type]) {
-			const [elements] = await ctx.runAll([summaryCommands[type](entry.key)], { node: entry.node });
-			entry.estimated = elements > samples;
-		}
-	}
+	const fresh = [...new Set(top.filter(({ type }) => type === undefined))];
+	const types = await ctx.runOptional(fresh.map(({ key }) => ['TYPE', key]));
+	fresh.forEach((entry, i) => (entry.type = types[i] ?? ''));
+	const collections = fresh.filter(({ type, cold }) => type !== 'string' && !cold && summaryCommands[type]);
+	const lengths = await ctx.settle(collections.map(({ type, key }) => summaryCommands[type](key)));
+	collections.forEach((entry, i) => (entry.estimated = lengths[i].reply > samples));
 }

@@ -1,11 +1,14 @@
 // The messages view: a live feed of Pub/Sub messages or new stream entries.
 
-import { displayName, pairs } from '../api.js';
-import { EscapeSwitch, printable } from '../escapes.js';
+import { displayName, pairs, stream } from '../api.js';
+import { EscapeSwitch } from '../escapes.js';
+import { retryDelay } from '../refresh.js';
 import { formatSecond } from '../time.js';
 import { button, column, field, form, h, notice, numberColumn, plainButton, plural, select, table } from '../ui.js';
+import { entryCell, valueCell } from './values/viewer.js';
 
 const maxMessages = 500;
+const maxChars = 64 << 20; // in all messages that the page keeps
 const redrawInterval = 250; // in milliseconds
 const channelsInterval = 3000;
 const maxChannels = 500;
@@ -27,17 +30,24 @@ export default {
 			columns.append(publisher(ctx));
 		}
 		if (ctx.may('PUBSUB CHANNELS') && ctx.may('PUBSUB NUMSUB')) {
-			columns.append(channels(ctx, (channel) => feed.listen('SUBSCRIBE', channel)));
+			columns.append(channels(ctx.withStatus(), (channel) => feed.listen('SUBSCRIBE', channel)));
 		}
 	},
 };
 
 // Feed shows the messages of one source, newest first.
 class Feed {
+	messages = [];
+	total = 0;
+	chars = 0; // in messages
+	lastID = ''; // of a stream
+	problem = ''; // why the feed is not listening
+	gap = ''; // a note on the last interruption
+
 	/** @param {Context} ctx */
 	constructor(ctx) {
 		this.ctx = ctx;
-		this.listening = new AbortController();
+		this.listening = ctx.child();
 		const sources = [
 			['PSUBSCRIBE', 'Channel pattern'],
 			['SUBSCRIBE', 'Channel'],
@@ -52,7 +62,10 @@ class Feed {
 			[
 				{ title: 'Time', cell: ({ time }) => h('time', formatSecond(time)) },
 				{ title: 'From', cell: ({ from }) => h('code', displayName(from)) },
-				{ title: 'Message', cell: ({ parts }) => h('code.long', ...parts.map((part) => printable(part))) },
+				{
+					title: 'Message',
+					cell: ({ content }) => h('code', Array.isArray(content) ? entryCell(content) : valueCell(content)),
+				},
 			],
 			{ label: 'Messages', empty: 'No messages yet.' },
 		);
@@ -74,31 +87,42 @@ class Feed {
 	}
 
 	listen(source, name) {
-		this.listening.abort();
-		this.listening = new AbortController();
+		this.listening.cancel();
+		const ctx = (this.listening = this.ctx.child().withStatus());
 		this.source.value = source;
 		this.escapes.write(this.name, name);
-		this.messages = [];
-		this.total = 0;
+		Object.assign(this, { messages: [], total: 0, chars: 0, lastID: '', problem: '', gap: '' });
 		this.stop.hidden = false;
-		const ctx = this.ctx.withSignal(this.listening.signal);
 		ctx.every(redrawInterval, () => this.draw(displayName(name)));
-		const follow = source === 'stream' ? this.tail(ctx, name) : this.subscribe(ctx, [source, name]);
-		ctx.try(() => follow).then(() => !ctx.signal.aborted && this.end());
+		this.follow(ctx, () => (source === 'stream' ? this.tail(ctx, name) : this.subscribe(ctx, [source, name])));
+	}
+
+	// follow calls receive again whenever it fails.
+	/** @param {Context} ctx */
+	async follow(ctx, receive) {
+		while (!ctx.signal.aborted) {
+			const error = await receive().catch((error) => error);
+			this.problem = ctx.signal.aborted ? this.problem : (error?.message ?? 'The session has ended.');
+			await ctx.sleep(retryDelay);
+		}
 	}
 
 	end() {
-		this.listening.abort();
+		this.listening.cancel();
 		this.stop.hidden = true;
 		this.draw();
 		this.state.textContent = `Stopped after ${plural(this.total, 'message')}.`;
 	}
 
-	add(time, from, parts) {
+	// add adds a message, whose content is a string or the fields of a stream entry.
+	add(time, from, content) {
+		const size = [content].flat().reduce((sum, part) => sum + (part.data ?? part).length, 0);
 		this.total++;
 		this.dirty = true;
-		this.messages.unshift({ time, from, parts });
-		this.messages.length = Math.min(this.messages.length, maxMessages);
+		this.messages.unshift({ time, from, content, size });
+		for (this.chars += size; this.messages.length > (this.chars > maxChars ? 1 : maxMessages);) {
+			this.chars -= this.messages.pop().size;
+		}
 	}
 
 	draw(name) {
@@ -106,43 +130,40 @@ class Feed {
 			this.list.show(this.messages);
 			this.dirty = false;
 		}
-		this.state.textContent = `Listening to ${name}: ${plural(this.total, 'message')}.`;
+		this.state.className = this.problem ? 'error' : 'muted';
+		this.state.textContent = this.problem
+			? `Not listening to ${name}: ${this.problem} Trying again …`
+			: `Listening to ${name}: ${plural(this.total, 'message')}. ${this.gap}`;
 	}
 
 	/** @param {Context} ctx */
 	subscribe(ctx, command) {
-		return ctx.stream(command, (message) => {
-			if (message instanceof Error) {
-				throw message;
-			}
+		const onMessage = (message) => {
 			if (String(message[0]).endsWith('message')) {
-				this.add(Date.now(), message.at(-2), message.slice(-1));
+				this.add(Date.now(), message.at(-2), message.at(-1));
+			} else if (this.problem) {
+				this.gap = `Messages before ${formatSecond(Date.now())} may be missing: ${this.problem}`;
+				this.problem = '';
 			}
-		});
+		};
+		return stream(command, onMessage, ctx);
 	}
 
 	// tail shows the last entries of a stream and then follows it.
 	/** @param {Context} ctx */
 	async tail(ctx, key) {
 		const show = (entries) => {
-			for (const [id, fields] of entries) {
-				this.add(
-					id.split('-')[0],
-					id,
-					pairs(fields).flatMap(([name, value]) => [name, '=', value, '\t']),
-				);
-			}
+			entries.forEach(([id, fields]) => this.add(id.split('-')[0], id, fields));
+			this.lastID = entries.at(-1)?.[0] ?? (this.lastID || '0');
+			this.problem = '';
 		};
-		const before = await ctx.run('XREVRANGE', key, '+', '-', 'COUNT', initialEntries);
-		let last = before[0]?.[0] ?? '0';
-		show(before.reverse());
-		while (!ctx.signal.aborted) {
-			const found = await ctx.run('XREAD', 'COUNT', maxMessages, 'BLOCK', 10000, 'STREAMS', key, last);
-			if (found) {
-				const [[, entries]] = pairs(found);
-				show(entries);
-				last = entries.at(-1)[0];
-			}
+		if (!this.lastID) {
+			show((await ctx.run('XREVRANGE', key, '+', '-', 'COUNT', initialEntries)).reverse());
+		}
+		for (;;) {
+			const wait = this.problem ? [] : ['BLOCK', 10000];
+			const found = await ctx.run('XREAD', 'COUNT', maxMessages, ...wait, 'STREAMS', key, this.lastID);
+			show(found ? pairs(found)[0][1] : []);
 		}
 	}
 }
@@ -157,11 +178,7 @@ function publisher(ctx) {
 		notice(`${plural(n, 'client')} received the message.`);
 	};
 	const controls = [field('Channel', {}, channel), field('Message', {}, message), escapes.el, h('button', 'Publish')];
-	return h(
-		'section.card',
-		h('h2', 'Publish'),
-		form('form', () => ctx.try(send), controls),
-	);
+	return h('section.card', h('h2', 'Publish'), form('form', send, controls));
 }
 
 // channels lists the channels that have subscribers. listen is called with the channel that the user selects.
@@ -176,5 +193,5 @@ function channels(ctx, listen) {
 		const names = (await ctx.run('PUBSUB', 'CHANNELS')).slice(0, maxChannels);
 		list.show(names.length ? pairs(await ctx.run('PUBSUB', 'NUMSUB', ...names)).sort() : []);
 	});
-	return h('section.card', h('h2', 'Channels'), list.el);
+	return h('section.card', h('h2', 'Channels'), ctx.status.el, list.el);
 }

@@ -1,12 +1,11 @@
 // Support for views that combine all nodes of a cluster or a Raft group, or a master and its replicas, in one table.
 
-import { pairs, ReplyError } from '../api.js';
+import { pairs } from '../api.js';
 import { checkedWrite } from '../checked-write.js';
 import { refreshNow } from '../refresh.js';
-import { count, dialog, field, h, notice } from '../ui.js';
+import { confirm, count, dialog, field, h, notice } from '../ui.js';
 import { health } from './health.js';
-import { RaftGroup } from './topology/raft-group.js';
-import { newGroup } from './topology/shards.js';
+import { newGroup } from './topology/deployment.js';
 
 const discoveryInterval = 10_000; // milliseconds between node discoveries
 
@@ -16,11 +15,11 @@ export class Nodes {
 	/** @param {Context} ctx */
 	constructor(ctx) {
 		this.ctx = ctx;
-		this.group = ctx.may('RAFT STATUS') && !ctx.app.session.durableCluster ? new RaftGroup(ctx) : newGroup(ctx);
+		this.group = newGroup(ctx);
 		this.refreshedAt = -Infinity;
 		this.discovers = ctx.may('INFO'); // if false, the only node is the configured server, or a group's leader
 		this.all = [{ name: ctx.app.session.server, host: '', info: null }];
-		this.selector = h('select', { 'aria-label': 'Node', hidden: true, onchange: refreshNow });
+		this.selector = h('select', { 'aria-label': 'Node', hidden: true, onchange: () => ctx.status.reset() });
 		this.errorList = health();
 		this.errors = this.errorList.el;
 		this.errors.hidden = true;
@@ -36,8 +35,8 @@ export class Nodes {
 		if (!this.discovers || performance.now() - this.refreshedAt < discoveryInterval) {
 			return;
 		}
-		this.refreshedAt = performance.now();
 		const servers = await this.group.refresh();
+		this.refreshedAt = performance.now();
 		const before = this.selector.value; // only now, because the user may have chosen during the discovery
 		this.all = servers.map(({ name, host, info, isConfigured: isOwn }) => ({
 			name,
@@ -59,28 +58,31 @@ export class Nodes {
 		return this.all.filter(({ name }) => !this.selector.value || name === this.selector.value);
 	}
 
-	// run runs a command on the selected nodes and returns {node, reply} for each node that succeeds.
+	// run runs a command on the selected nodes and returns {node, reply} for each node that succeeds. It throws if none
+	// does.
 	async run(...command) {
 		await this.refresh();
-		const nodes = this.selected;
-		const answers = await this.ctx.runEach(
-			[command],
-			nodes.map(({ host }) => host),
-		);
-		const replies = nodes.map((node, i) => ({ node, reply: [answers[i]].flat()[0] }));
-		const failed = replies.filter(({ reply }) => reply instanceof Error);
-		if (failed.length > 0 && this.all.length === 1) {
-			throw failed[0].reply;
+		const outcomes = await this.#settle(this.selected, command);
+		const failed = outcomes.filter(({ error }) => error);
+		this.errors.hidden = failed.length === 0 || failed.length === outcomes.length;
+		if (failed.length === outcomes.length) {
+			throw failed[0].error;
 		}
-		this.errors.hidden = failed.length === 0;
+		const verb = ({ status }) => (status === 502 ? 'is not responding' : 'is left out');
 		this.errorList.show(
-			failed.map(({ node, reply }) => ({
+			failed.map(({ node, error }) => ({
 				bad: true,
-				text: `${node.name} ${reply instanceof ReplyError ? 'rejected the command.' : 'is not responding.'}`,
-				advice: reply.message,
+				text: `${node.name} ${verb(error)}.`,
+				advice: error.message,
 			})),
 		);
-		return replies.filter(({ reply }) => !(reply instanceof Error));
+		return outcomes.filter(({ error }) => !error);
+	}
+
+	async #settle(nodes, command, ctx = this.ctx) {
+		const hosts = nodes.map(({ host }) => host);
+		const answers = nodes.length > 0 ? await ctx.runEach([command], hosts) : [];
+		return nodes.map((node, i) => ({ node, ...answers[i][0] }));
 	}
 
 	// parameter returns {node, value} of a configuration parameter for each selected node. value is null if the user
@@ -95,10 +97,17 @@ export class Nodes {
 
 	// runOn runs a command on nodes, and returns {node, error} for each failure.
 	async runOn(nodes, command, ctx = this.ctx) {
-		const hosts = nodes.map(({ host }) => host);
-		const answers = nodes.length > 0 ? await ctx.runEach([command], hosts) : [];
-		const results = nodes.map((node, i) => ({ node, error: [answers[i]].flat()[0] }));
-		return results.filter(({ error }) => error instanceof Error);
+		const outcomes = await this.#settle(nodes, command, ctx);
+		refreshNow();
+		return outcomes.filter(({ error }) => error);
+	}
+
+	// resetLog runs a command that empties a log on the selected nodes, once the user has confirmed that.
+	async resetLog(title, question, command) {
+		const nodes = this.selected;
+		if (await confirm(title, `${question} This applies to ${names(nodes)}.`, 'Reset')) {
+			await report(nodes, await this.runOn(nodes, command), 'The entries were deleted.');
+		}
 	}
 
 	// setParameter sets a parameter on nodes, and returns the failures as runOn does. Unless seen is null, the first
@@ -108,7 +117,7 @@ export class Nodes {
 		const ctx = this.ctx.withConsent();
 		const command = ['CONFIG', 'SET', name, value];
 		const read = ['CONFIG', 'GET', name];
-		const condition = { key: null, seen: seen === null ? [] : [[read, [name, seen]]], describe };
+		const condition = { seen: seen === null ? [] : [[read, [name, seen]]], describe };
 		const result = await checkedWrite(ctx.forNode(first.host), condition, command);
 		return result === 'done' ? this.runOn(others, command, ctx) : null;
 	}
@@ -116,16 +125,12 @@ export class Nodes {
 	// changeThreshold asks for a parameter of the selected nodes. suggest returns the field's value for the current one.
 	async changeThreshold(name, title, label, min, suggest = (value) => value) {
 		const known = await this.parameter(name);
-		if (known.length === 0) {
-			throw new Error('No node is responding.');
-		}
 		const nodes = known.map(({ node }) => node);
 		const value = suggest(known[0].value);
 		const input = field(label, { name: 'value', type: 'number', min, required: true, value });
-		const scope = h('p.muted', `This applies to ${names(nodes)}. ${lifetime(nodes, ' in Configuration')}`);
+		const scope = h('p.muted', `This applies to ${names(nodes)}. ${lifetime(nodes, [name], ' in Configuration')}`);
 		const answer = await dialog(title, [input, scope], { action: 'Change' });
 		const failures = answer && (await this.setParameter(nodes, name, known[0].value, answer.value));
-		refreshNow();
 		if (failures) {
 			await report(nodes, failures, 'Threshold changed.');
 		}
@@ -137,11 +142,23 @@ export const names = (nodes) => nodes.map(({ name }) => name).join(', ');
 // mayHaveFile reports whether a node has a configuration file, or does not tell.
 export const mayHaveFile = ({ info }) => info?.config_file !== '';
 
-// lifetime says how long a change to parameters of the nodes themselves lasts.
-export const lifetime = (nodes, where = '') =>
-	nodes.some(mayHaveFile)
-		? `It lasts until a restart, unless you use “Save to file”${where}.`
-		: 'It lasts until a restart, because there is no configuration file to save it in.';
+// lifetime says how long a change to a parameter of the nodes themselves lasts. aliases are the parameter's names.
+export function lifetime(nodes, aliases, where = '') {
+	const overrides = ({ info }) => info?.config_overrides?.split(',').some((name) => aliases.includes(name));
+	const limit = (found, reason) =>
+		found.length > 0 &&
+		`${found.length < nodes.length ? `On ${names(found)}, it` : 'It'} lasts until a restart, because ${reason}.`;
+	const reasons = [
+		limit(
+			nodes.filter((node) => !mayHaveFile(node)),
+			'there is no configuration file to save it in',
+		),
+		limit(nodes.filter(mayHaveFile).filter(overrides), 'an option on the command line overrides the file'),
+	].filter(Boolean);
+	const isUnknown = nodes.some(({ info }) => info?.config_overrides === undefined);
+	const caveat = isUnknown ? ' and no option on the command line overrides the file' : '';
+	return reasons.join(' ') || `It lasts until a restart, unless you use “Save to file”${where}${caveat}.`;
+}
 
 // report shows the result of a command on nodes. It throws if all have failed.
 export async function report(nodes, failures, success) {

@@ -1,21 +1,9 @@
 // The overview: health findings and charts of the last ten minutes, for one server or a whole cluster.
 
 import { chart } from '../chart.js';
-import { checkReplies } from '../checked-write.js';
-import {
-	evictionPolicy,
-	hasSaved,
-	hasTier,
-	numbered,
-	parseInfo,
-	productVersion,
-	replicaLag,
-	sinceSave,
-} from '../info.js';
+import { evictionPolicy, hasSaved, hasTier, numbered, productVersion, replicaLag, sinceSave } from '../info.js';
 import { abbreviate, bytes, column, count, duration, facts, h, numberColumn, plural, table } from '../ui.js';
-import { findings, health } from './health.js';
-import { problems } from './topology/problems.js';
-import { newGroup } from './topology/shards.js';
+import { Deployment } from './topology/deployment.js';
 
 const period = 2000; // milliseconds between samples
 const maxAge = 600_000; // milliseconds for which a sample is kept
@@ -137,13 +125,13 @@ function replication(infos) {
 
 const modeOf = (info) => info.redis_mode ?? info.server_mode; // Valkey 9 uses server_mode
 
-function serverFacts(infos) {
+function serverFacts(infos, servers) {
 	const [info] = infos;
 	const distinct = (describe) => [...new Set(infos.map(describe))].join(', ');
-	const replicas = infos.filter(({ role }) => role === 'slave').length;
+	const replicas = servers.filter(({ isMaster }) => !isMaster).length;
 	const modes = {
-		standalone: replicas ? 'replica' : 'standalone',
-		cluster: `cluster: ${plural(infos.length - replicas, 'master')}, ${plural(replicas, 'replica')}`,
+		standalone: info.role === 'slave' ? 'replica' : 'standalone',
+		cluster: `cluster: ${plural(servers.length - replicas, 'master')}, ${plural(replicas, 'replica')}`,
 	};
 	const raftMode = info.raft_cluster
 		? `durable cluster ${info.raft_cluster}: ${plural(info.raft_shards, 'shard')}`
@@ -199,61 +187,11 @@ function databases(infos) {
 	return [...all];
 }
 
-// takeSample reads INFO from the server, or from all nodes of its cluster.
-/** @param {Context} ctx */
-async function takeSample(ctx, group) {
-	if (!group.isCluster) {
-		const [answer] = await ctx.runEach([['INFO']], ['']); // runEach has a short timeout
-		checkReplies([answer].flat());
-		const info = parseInfo(answer[0]);
-		if (modeOf(info) !== 'cluster') {
-			return { time: Date.now(), infos: new Map([['', info]]) };
-		}
-	}
-	const servers = (await group.refresh()).filter(({ info }) => info);
-	return { time: Date.now(), infos: new Map(servers.map(({ name, info }) => [name, info])) };
+// sampleOf returns the INFO of the server, or of all nodes of its cluster.
+function sampleOf({ isCluster, servers, info }) {
+	const found = (isCluster ? servers : [{ name: '', info }]).filter(({ info }) => info);
+	return { time: Date.now(), infos: new Map(found.map(({ name, info }) => [name, info])) };
 }
-
-// allFindings returns the health findings of the nodes and of the cluster as a whole.
-function allFindings(group, { infos }, before) {
-	if (!group.isCluster) {
-		return findings(infos.get(''), before?.infos.get(''));
-	}
-	const found = new Map(); // by text, because several nodes may have the same problem
-	for (const [name, info] of infos) {
-		for (const item of findings(info, before?.infos.get(name), false)) {
-			found.set(item.text, { ...item, names: [...(found.get(item.text)?.names ?? []), name] });
-		}
-	}
-	const own = [...found.values()].map(({ names, text, ...rest }) => ({
-		...rest,
-		text: `${names.length === group.servers.length ? 'All nodes' : names.join(', ')}: ${text}`,
-	}));
-	return [...problems(group).filter(({ bad }) => bad || group.isDurable), ...own];
-}
-
-// unreachable returns the finding for a failed sample.
-/** @param {Context} ctx */
-function unreachable(ctx, error) {
-	const isConsole = error.status === 0;
-	return {
-		bad: true,
-		text: isConsole ? error.message : `${ctx.app.session.server} is not responding.`,
-		advice: isConsole ? 'Restart redis-console, or check the network.' : error.message,
-	};
-}
-
-// noPassword returns the finding that the server requires no password, if it applies.
-const noPassword = ({ app }) =>
-	app.session.open
-		? [
-				{
-					note: true,
-					text: 'No password is required.',
-					advice: 'Every client has the same permissions as you. Set requirepass, or create ACL users.',
-				},
-			]
-		: [];
 
 const nodeColumns = [
 	column('Node', ({ name }) => name),
@@ -295,8 +233,8 @@ export default {
 	needs: ['INFO'],
 
 	mount(el, ctx) {
-		const group = newGroup(ctx);
-		const state = health();
+		const deployment = new Deployment(ctx);
+		const { group } = deployment;
 		const shown = ctx.app.session.raft ? charts.with(-1, followerLag) : charts;
 		const cards = [...shown, ...tierCharts].map((c) => ({ ...c, card: chart(c.title, c.format) }));
 		const elements = cards.map(({ card }) => card.el);
@@ -316,7 +254,7 @@ export default {
 		const backupCard = h('section.card', { hidden: true }, h('h2', 'Backups'), backupTable.el);
 		const list = h('div');
 		el.append(
-			state.el,
+			deployment.el,
 			grid,
 			h(
 				'div.columns',
@@ -351,26 +289,25 @@ export default {
 		}
 
 		ctx.every(period, async () => {
-			let now;
-			try {
-				now = await takeSample(ctx, group);
-			} catch (error) {
+			await deployment.refresh().catch((error) => {
 				if (!ctx.signal.aborted) {
 					add({ time: Date.now(), infos: new Map() });
-					state.show([unreachable(ctx, error)]);
 				}
-				return;
-			}
+				throw error;
+			});
+			const now = sampleOf(group);
 			const infos = add(now);
 			const before = samples.at(-2);
-			state.show([...allFindings(group, now, before), ...noPassword(ctx)]);
+			if (infos.length === 0) {
+				throw new Error(`${ctx.app.session.server} is not responding.`);
+			}
 			databaseTable.show(databases(infos));
 			nodeCard.hidden = !group.isCluster;
 			nodeTable.show(nodes(now, before));
 			const attached = backups(now);
 			backupCard.hidden = attached.length === 0;
 			backupTable.show(attached);
-			list.replaceChildren(facts(Object.fromEntries(serverFacts(infos))));
+			list.replaceChildren(facts(Object.fromEntries(serverFacts(infos, group.servers))));
 		});
 	},
 };

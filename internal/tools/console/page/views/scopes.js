@@ -43,7 +43,7 @@ export class SettingsNodes extends Nodes {
 	// scopes returns the scopes for a parameter of node, the usual one first.
 	scopes(node, parameter) {
 		if (!this.isShared(node, parameter)) {
-			return this.nodeScopes(node, lifetime);
+			return this.nodeScopes(node, (targets) => lifetime(targets, parameter.about?.names ?? [parameter.name]));
 		}
 		const lasts = 'The group stores it, so it outlasts restarts and failovers.';
 		const { shards } = this.group;

@@ -1,5 +1,6 @@
 // The search view: the list of indexes, and a query panel for the selected index.
 
+import { refreshNow } from '../refresh.js';
 import { button, confirm, form, h } from '../ui.js';
 import { createIndex } from './search/create.js';
 import { indexTable, parseIndex } from './search/indexes.js';
@@ -36,11 +37,12 @@ export default {
 			const name = await createIndex(ctx);
 			if (name) {
 				ctx.go('search', name);
-				ctx.try(load);
+				refreshNow();
 			}
 		};
 		const none = h(
 			'p.empty',
+			{ hidden: true },
 			'No indexes yet. An index provides full-text, tag, numeric and vector search over hashes or JSON.',
 		);
 		const panel = h('section.card.documents', { hidden: true });
@@ -56,7 +58,7 @@ export default {
 
 		async function load() {
 			const names = await ctx.run('FT._LIST');
-			const replies = ctx.may('FT.INFO') ? await ctx.runAll(names.map((name) => ['FT.INFO', name])) : [];
+			const replies = await ctx.runOptional(ctx.may('FT.INFO') ? names.map((name) => ['FT.INFO', name]) : []);
 			list.show(names.map((name, i) => parseIndex(name, replies[i])));
 			list.el.hidden = names.length === 0;
 			none.hidden = names.length > 0;
@@ -64,27 +66,25 @@ export default {
 
 		async function remove(name) {
 			const question = ['The index ', h('code', String(name)), ' will be deleted. Its documents are kept.'];
-			if (
-				(await confirm('Delete this index?', question, 'Delete')) &&
-				(await ctx.try(() => ctx.run('FT.DROPINDEX', name)))
-			) {
-				search.end();
+			if (await confirm('Delete this index?', question, 'Delete')) {
+				await ctx.run('FT.DROPINDEX', name);
+				search.ctx.cancel();
 				search = null;
 				ctx.go('search');
-				ctx.try(load);
+				refreshNow();
 			}
 		}
 
 		let search = null; // query panel of the selected index
-		ctx.onpath = ([name, query = '', similarTo]) => {
+		ctx.onpath = ([name, query = '', ...similar]) => {
 			list.choose(name);
 			panel.hidden = name === undefined;
 			if (name !== undefined && search?.name !== name) {
-				search?.end();
+				search?.ctx.cancel();
 				search = new Search(ctx, name, panel, remove);
 			}
 			if (name !== undefined) {
-				search.run(query, similarTo);
+				search.run(query, ...similar);
 			}
 		};
 		ctx.onpath(ctx.path);

@@ -1,9 +1,8 @@
 // The slow log view. With COMMANDLOG (Valkey, Vermilion) it also shows large requests and replies.
 
 import { Bytes } from '../api.js';
-import { refreshNow } from '../refresh.js';
 import { formatSecond } from '../time.js';
-import { button, bytes, column, confirm, count, h, micros, select, table } from '../ui.js';
+import { button, bytes, column, count, h, micros, select, table } from '../ui.js';
 import { Nodes, describeThreshold } from './nodes.js';
 
 const maxEntries = 1000;
@@ -98,7 +97,7 @@ export default {
 			available.map((k) => k.title),
 		);
 		const search = h('input', { type: 'search', placeholder: 'Find', 'aria-label': 'Find', oninput: show });
-		const limit = h('span.muted', { role: 'status' });
+		const limit = h('span.muted.data', { role: 'status' });
 		const reset = button('Reset', clear);
 		const change = button('Change threshold', changeLimit);
 		el.append(
@@ -112,7 +111,7 @@ export default {
 				reset,
 			),
 			nodes.errors,
-			h('section.card', list.el),
+			h('section.card.data', list.el),
 		);
 
 		function show() {
@@ -122,16 +121,10 @@ export default {
 		}
 
 		async function load() {
-			const from = kind;
-			const logs = await nodes.run(...from.get);
-			if (from === kind) {
-				entries = logs.flatMap(({ node, reply }) => reply.map((entry) => ({ node, ...parse(entry) })));
-				entries.sort((a, b) => b.time - a.time);
-				show();
-			}
-		}
-
-		async function loadLimit() {
+			const logs = await nodes.run(...kind.get);
+			entries = logs.flatMap(({ node, reply }) => reply.map((entry) => ({ node, ...parse(entry) })));
+			entries.sort((a, b) => b.time - a.time);
+			show();
 			limit.textContent = describeThreshold(await nodes.parameter(kind.limit), (value) =>
 				value < 0
 					? 'Logging is off.'
@@ -145,23 +138,19 @@ export default {
 			kind = next;
 			measure.textContent = kind.measure;
 			reset.hidden = !ctx.may(commandName(kind.reset));
-			refreshNow();
+			ctx.status.reset();
 		}
 
-		async function clear() {
-			const question = `${count(entries.length)} entries will be deleted from the server.`;
-			if (await confirm('Reset the log?', question, 'Reset')) {
-				await ctx.try(() => nodes.run(...kind.reset));
-				refreshNow();
-			}
+		function clear() {
+			return nodes.resetLog('Reset the log?', `${count(entries.length)} entries will be deleted.`, kind.reset);
 		}
 
 		function changeLimit() {
 			const label = kind.unit + ' (0 logs everything, -1 turns logging off)';
-			ctx.try(() => nodes.changeThreshold(kind.limit, 'Logging threshold', label, -1));
+			return nodes.changeThreshold(kind.limit, 'Logging threshold', label, -1);
 		}
 
 		choose(kind);
-		ctx.every(period, () => load().then(loadLimit));
+		ctx.every(period, load);
 	},
 };

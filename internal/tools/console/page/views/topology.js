@@ -3,7 +3,6 @@
 
 import { refreshNow } from '../refresh.js';
 import { button, bytes, column, count, duration, h, numberColumn, table } from '../ui.js';
-import { health } from './health.js';
 import {
 	addNode,
 	addShard,
@@ -16,13 +15,12 @@ import {
 	removeShard,
 	reshard,
 } from './topology/cluster.js';
+import { Deployment } from './topology/deployment.js';
 import { describe, diagramCard, linkText } from './topology/diagram.js';
 import { Migrations, statusCommands } from './topology/migrations.js';
-import { problems } from './topology/problems.js';
 import { mountRaft, raftCommands } from './topology/raft.js';
 import { candidates, failOver, changeMaster } from './topology/replication.js';
-import { Sentinels } from './topology/sentinel.js';
-import { newGroup, shardColumns } from './topology/shards.js';
+import { rangesCell, shardColumns } from './topology/shards.js';
 import { OperationCard } from './topology/operation.js';
 
 const period = 2000; // milliseconds between refreshes
@@ -41,21 +39,19 @@ export default {
 			mountRaft(el, ctx);
 			return;
 		}
-		const group = newGroup(ctx);
+		const deployment = new Deployment(ctx);
+		const { group, sentinels } = deployment;
 		const operation = new OperationCard();
 		const manager = new Manager(ctx, operation, group);
 		const migrations = new Migrations(ctx, group);
-		const sentinels = new Sentinels(ctx);
-		const healthList = health();
 		const toolbar = new Toolbar(ctx, group, operation, manager, sentinels);
 		const diagram = diagramCard(group);
 		const label = group.isDurable ? 'Shards' : 'Servers';
 		const list = h('section.card', h('h2', label));
 		let servers = null;
-		el.append(toolbar.el, operation.el, migrations.el, healthList.el, diagram.el, list, sentinels.el);
+		el.append(toolbar.el, operation.el, migrations.el, deployment.el, diagram.el, list, sentinels.el);
 
 		function show() {
-			healthList.show([...sentinels.problems(), ...problems(group, manager.busy)]);
 			diagram.show();
 			if (!servers) {
 				servers = table(group.isDurable ? shardColumns : columns(group.isCluster), { label });
@@ -70,32 +66,20 @@ export default {
 		const pause = () => (operation.check || manager.busy ? busyPeriod : period);
 		ctx.every(pause, async () => {
 			operation.beforeRefresh();
-			try {
-				await Promise.all([group.refresh(), sentinels.refresh()]);
-				if (group.isCluster) {
-					const wasBusy = manager.busy;
-					await Promise.all([manager.refresh(), migrations.refresh()]);
-					if (wasBusy && !manager.busy) {
-						refreshNow(); // to show the final state
-					}
-				}
-			} catch (error) {
-				if (ctx.signal.aborted) {
-					return;
-				}
+			await deployment.refresh(manager.busy).catch((error) => {
 				if (error.status === 0) {
-					healthList.show([
-						{ bad: true, text: error.message, advice: 'Restart redis-console, or check the network.' },
-					]);
 					manager.showDisconnected();
-				} else {
-					healthList.show([{ bad: true, text: 'The server is not responding.', advice: error.message }]);
 				}
-				return;
+				throw error;
+			});
+			if (group.isCluster) {
+				const wasBusy = manager.busy;
+				await Promise.all([manager.refresh(), migrations.refresh()]);
+				if (wasBusy !== manager.busy) {
+					refreshNow(); // the health depends on it
+				}
 			}
-			if (!ctx.signal.aborted) {
-				show();
-			}
+			show();
 		});
 	},
 };
@@ -117,6 +101,7 @@ const columns = (isCluster) => [
 	...(isCluster ? [{ title: 'Slots', number: true, cell: ({ slotCount }) => count(slotCount) }] : []),
 	numberColumn('Keys', ({ info, keys }) => info && keys),
 	numberColumn('Memory', ({ info }) => info?.used_memory, bytes),
+	...(isCluster ? [{ title: 'Slot ranges', cell: ({ slots }) => rangesCell(slots) }] : []),
 ];
 
 // shardOperations returns the operations of a durable cluster. Its groups fail over and settle their slots unaided.
@@ -138,9 +123,8 @@ class Toolbar {
 	constructor(ctx, group, operation, manager, sentinels) {
 		this.el = h('div.actions.tools', { role: 'group', 'aria-label': 'Operations' });
 		this.all = null;
-		this.begin = async () => {
+		this.begin = () => {
 			if (group.isCluster) {
-				await ctx.try(() => manager.loadActions());
 				if (group.isDurable) {
 					return shardOperations(manager, group);
 				}
@@ -180,15 +164,11 @@ class Toolbar {
 		this.busy = () => operation.check || manager.busy;
 	}
 
-	async show() {
-		this.all ??= this.begin().then((toolbar) =>
-			toolbar
-				.filter(([, , allowed]) => allowed)
-				.map(([name, act, , possible = () => true]) => {
-					return { el: this.el.appendChild(button(name, act)), possible };
-				}),
-		);
-		for (const { el, possible } of await this.all) {
+	show() {
+		this.all ??= this.begin()
+			.filter(([, , allowed]) => allowed)
+			.map(([name, act, , possible = () => true]) => ({ el: this.el.appendChild(button(name, act)), possible }));
+		for (const { el, possible } of this.all) {
 			el.disabled = Boolean(this.busy()) || !possible();
 		}
 	}

@@ -4,8 +4,9 @@
 // user, with the nodes that have it. Only a Raft group shares its users, which are changed on the leader.
 
 import { logout } from '../api.js';
+import { refreshNow } from '../refresh.js';
 import { confirm, dialog, h, plural, redraw, table } from '../ui.js';
-import { names, Nodes, report } from './nodes.js';
+import { mayHaveFile, names, Nodes, report } from './nodes.js';
 import { accounts } from './users/accounts.js';
 import { changeRules, parse } from './users/acl.js';
 import { editUser } from './users/editor.js';
@@ -51,19 +52,25 @@ class Users {
 		this.ctx = ctx;
 		this.nodes = new Nodes(ctx);
 		this.reached = []; // the selected nodes that have listed their users
+		this.fileless = []; // those of them that have no file to save the users in
 		this.isShared = Boolean(ctx.app.session.raft); // whether a Raft group replicates and stores the users
-		this.content = h('div');
+		this.content = h('div.data');
 		this.accounts = accounts();
 		this.shown = ''; // identifies the content
 		this.nodes.discovers &&= !this.isShared;
+		this.saveButton = h(
+			'div',
+			{ hidden: true },
+			tool(ctx, 'ACL SAVE', 'Save to file', () => this.saveToFile()),
+		);
 		const tools = h(
 			'div.tools',
 			tool(ctx, 'ACL SETUSER', 'New user', () => this.edit()),
 			this.nodes.selector,
 			h('span.muted', this.isShared && 'Users apply to all nodes, which store them.'),
-			!this.isShared && tool(ctx, 'ACL SAVE', 'Save to file', () => this.saveToFile()),
+			this.saveButton,
 		);
-		el.append(this.nodes.errors, tools, this.content, this.accounts.el);
+		el.append(this.nodes.errors, tools, this.content, h('div.data', this.accounts.el));
 	}
 
 	isSelf(user) {
@@ -83,15 +90,20 @@ class Users {
 		return [...byLine.values()].sort((a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0));
 	}
 
-	// load shows the users. If ifChanged is set, it keeps the tables and their order while they are current.
-	async load(ifChanged = false) {
+	// load shows the users. It keeps the tables and their order while they are current.
+	async load() {
 		if (this.ctx.may('INFO')) {
 			this.accounts.show(await this.nodes.run('INFO', 'users'));
 		}
 		const all = await this.read();
+		const aclFiles = await this.nodes.parameter('aclfile');
+		this.fileless = aclFiles
+			.filter(({ node, value }) => value === '' && !mayHaveFile(node))
+			.map(({ node }) => node);
+		this.saveButton.hidden = this.isShared || this.fileless.length === this.reached.length;
 		const before = this.shown;
 		this.shown = String([names(this.reached), all.map(({ line, nodes }) => line + names(nodes))]);
-		if (ifChanged && this.shown === before) {
+		if (this.shown === before) {
 			return;
 		}
 		const [users, roles] = ['user', 'role'].map((kind) => all.filter((entry) => entry.kind === kind));
@@ -130,14 +142,17 @@ class Users {
 			throw new Error(`The user ${name} exists already.`);
 		}
 		if (user && names(current.find(({ line }) => line === user.line)?.nodes ?? []) !== names(user.nodes)) {
-			await this.load();
+			refreshNow();
 			throw new Error(`${name} or its nodes have changed since the list was loaded. Start again from the list.`);
 		}
 	}
 
 	async change(nodes, command, success) {
-		const reminder = this.isShared ? '' : ' Use “Save to file” to keep the change after a restart.';
-		await report(nodes, await this.nodes.runOn(nodes, ['ACL', ...command]), success + reminder);
+		const lasts =
+			this.fileless.length > 0
+				? ` It lasts until a restart, because there is no file to save it in on ${names(this.fileless)}.`
+				: ' Use “Save to file” to keep the change after a restart.';
+		await report(nodes, await this.nodes.runOn(nodes, ['ACL', ...command]), success + (this.isShared ? '' : lasts));
 	}
 
 	edit(user) {
@@ -158,7 +173,7 @@ class Users {
 			await this.expect(name, user);
 			const success = `${name} was ${user ? 'changed' : 'created'}.`;
 			await this.change(user?.nodes ?? this.reached, ['SETUSER', name, ...rules], success);
-			await this.ctx.try(() => (isSelf ? renewSession(form.login === 'set') : this.load()));
+			await (isSelf && renewSession(form.login === 'set'));
 		});
 	}
 
@@ -168,7 +183,6 @@ class Users {
 		if (await confirm(`Copy ${user.name} to the other nodes?`, text, 'Copy')) {
 			await this.expect(user.name, user);
 			await this.change(others, ['SETUSER', user.name, 'reset', ...user.rules], `${user.name} was copied.`);
-			await this.load();
 		}
 	}
 
@@ -176,7 +190,6 @@ class Users {
 		const text = `Clients, replicas and Sentinels that use it are disconnected. ${this.scope(user.nodes)}`;
 		if (await confirm(`Delete the user ${user.name}?`, text, 'Delete')) {
 			await this.change(user.nodes, ['DELUSER', user.name], `${user.name} was deleted.`);
-			await this.load();
 		}
 	}
 
@@ -214,6 +227,6 @@ export default {
 
 	mount(el, ctx) {
 		const users = new Users(el, ctx);
-		ctx.every(period, () => users.load(true));
+		ctx.every(period, () => users.load());
 	},
 };

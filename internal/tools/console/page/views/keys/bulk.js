@@ -1,17 +1,17 @@
 // Bulk actions: count the keys that match a pattern, then export or delete those keys; import an exported file.
 
-import { exportKeys, importFile, displayName } from '../../api.js';
-import { checkReplies } from '../../checked-write.js';
+import { exportKeys, importFile, displayName, replyOf } from '../../api.js';
 import { Context } from '../../context.js';
 import { EscapeSwitch } from '../../escapes.js';
 import { today } from '../../time.js';
-import { button, bytes, confirm, count, dialog, field, form, h, notice, plural } from '../../ui.js';
+import { button, bytes, confirm, count, dialog, field, form, h, plural } from '../../ui.js';
 import { backButton, resetPanel } from './key.js';
 import { typeTitle } from '../values/index.js';
 import { placement, scan } from './scan.js';
 import { measure } from './sizes.js';
 
 const maxExamples = 10;
+const maxMeasured = 1000; // keys
 const maxKeys = 5_000_000; // the page holds the names of the counted keys
 
 // showBulkActions fills the panel. filter is {pattern, type}. changed is called after keys were deleted or imported,
@@ -27,7 +27,9 @@ export function showBulkActions(panel, view, filter, { changed, close }) {
 	};
 	const submit = () => {
 		const inner = resetPanel(view);
-		inner.try(() => preview(output, inner, { ...filter, pattern: escapes.read(pattern) }, changed));
+		const result = h('div.body');
+		output.replaceChildren(inner.status.el, result);
+		inner.load(() => preview(result, inner, { ...filter, pattern: escapes.read(pattern) }, changed));
 	};
 	reset();
 	panel.replaceChildren(
@@ -50,11 +52,12 @@ export function showBulkActions(panel, view, filter, { changed, close }) {
 // shows its progress, which is also reported if it fails.
 async function runJob(view, title, output, action) {
 	const app = Object.create(view.app, { db: { value: view.db } });
-	const ctx = new Context(app, [], new AbortController().signal).withConsent();
+	const ctx = new Context(app, []).withConsent();
 	const stop = new AbortController();
 	const state = h('p', { role: 'status' });
 	dialog(title, state, { action: '' }).then(() => stop.abort());
 	const box = state.closest('dialog');
+	box.className = 'job';
 	box.querySelector('button').textContent = 'Stop';
 	const warn = (event) => event.preventDefault();
 	addEventListener('beforeunload', warn);
@@ -107,13 +110,11 @@ async function preview(output, ctx, { pattern, type }, changed) {
 	const state = h('p');
 	const names = new Set(); // a scan may repeat keys
 	const batches = [];
-	const examples = [];
 	output.replaceChildren(state);
 	const before = await placement(ctx);
 	for await (const { keys: found, node } of scan(ctx, pattern, { type })) {
 		const keys = found.filter((key) => names.size < names.add(displayName(key)).size);
 		batches.push(...(keys.length > 0 ? [{ keys, node }] : []));
-		examples.push(...keys.slice(0, maxExamples - examples.length));
 		state.textContent = `Counting: ${plural(names.size, 'key')} so far.`;
 		if (names.size > maxKeys) {
 			state.textContent = `More than ${plural(maxKeys, 'key')} match. Use a narrower pattern.`;
@@ -129,16 +130,16 @@ async function preview(output, ctx, { pattern, type }, changed) {
 		state.textContent = 'No matching keys.';
 		return;
 	}
-	const sizes = ctx.may('MEMORY USAGE') ? await measure(ctx, examples) : [];
+	const all = batches.flatMap(({ keys }) => keys);
+	const examples = all.slice(0, maxExamples);
+	const sample = all.filter((_, i) => i % Math.ceil(all.length / maxMeasured) === 0);
+	const sizes = ctx.may('MEMORY USAGE') ? await measure(ctx, sample) : [];
 	const known = sizes.filter((found) => found?.size);
 	const average = known.reduce((sum, { size }) => sum + size, 0) / known.length;
 	const save = () => runJob(ctx, `Exporting ${total}`, output, (...job) => downloadExport(batches, ...job));
 	const remove = async () => {
 		const what = [`The ${total} counted in db ${ctx.db} for `, h('code', displayName(pattern))];
 		if (await confirm(`Delete ${total}?`, [what, ' will be deleted.'], 'Delete')) {
-			if (ctx.signal.aborted) {
-				return notice('Nothing was deleted, because you left the page.', 'bad'); // ctx.db may have changed
-			}
 			await runJob(ctx, `Deleting ${total}`, output, (...job) => deleteKeys(batches, total, ...job));
 			changed();
 		}
@@ -147,7 +148,7 @@ async function preview(output, ctx, { pattern, type }, changed) {
 		h('strong', total),
 		names.size === 1 ? ' matches' : ' match',
 		known.length > 0 ? `, using about ${bytes(average * names.size)}` : '',
-		'.',
+		known.length > 0 && known.length < names.size ? `, estimated from a sample of ${count(known.length)}.` : '.',
 	);
 	output.append(
 		h(
@@ -159,7 +160,7 @@ async function preview(output, ctx, { pattern, type }, changed) {
 		h(
 			'div.actions',
 			button(`Export ${total}`, save),
-			ctx.may('UNLINK') && h('button.danger', { type: 'button', onclick: remove }, `Delete ${total}`),
+			ctx.may('UNLINK') && button(`Delete ${total}`, remove, { class: 'danger' }),
 		),
 	);
 }
@@ -189,10 +190,10 @@ async function deleteKeys(batches, total, ctx, signal, progress) {
 		signal.throwIfAborted();
 		// One command per key, because in a cluster a command must not span slots.
 		const commands = keys.map((key) => ['UNLINK', key]);
-		const replies = await ctx.runAll(commands, { node });
-		deleted += replies.filter((reply) => reply === 1).length;
+		const outcomes = await ctx.forNode(node).settle(commands);
+		deleted += outcomes.filter(({ reply }) => reply === 1).length;
 		progress(`${count(deleted)} of ${total} deleted so far.`);
-		checkReplies(replies);
+		outcomes.forEach(replyOf);
 	}
 	return `${plural(deleted, 'key')} deleted.`;
 }

@@ -19,7 +19,7 @@ export function createKey(ctx, prefix, created) {
 		const { create, title } = creatable.find((value) => value.type === type);
 		const save = (content) => {
 			const command = [create.command, key, ...(create.args ?? Object.values)(content)];
-			return checkedWrite(ctx, { key, seen: [[['TYPE', key], 'none']], refusal }, command);
+			return checkedWrite(ctx, { key, type: 'none', refusal }, command);
 		};
 		if (await promptValues(`New ${title ?? type}: ${displayName(key)}`, create.fields, save, 'Create')) {
 			created(key);

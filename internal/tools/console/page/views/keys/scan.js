@@ -1,12 +1,23 @@
 // Incremental key scanning. The console's /api/scan paces the SCAN commands.
 
-import { decode, displayName, scan as scanStep } from '../../api.js';
+import { Bytes, dataOf, decode, displayName, scan as scanStep } from '../../api.js';
 
-// glob converts search input to a pattern. Input without wildcards matches as a substring.
-export const glob = (typed) => (/[*?[]|^\s*$/.test(typed) ? typed.trim() || '*' : `*${typed.trim()}*`);
+const wildcards = dataOf('*?[]\\');
+const star = wildcards[0];
 
-// escapeGlob escapes the wildcards in text.
-export const escapeGlob = (text) => text.replace(/[*?[\]\\]/g, '\\$&');
+// escapeGlob returns the pattern that matches value literally, between the patterns before and after.
+/** @param {Key} value */
+export function escapeGlob(value, before, after) {
+	const escaped = [...dataOf(value)].flatMap((byte) => (wildcards.includes(byte) ? [wildcards.at(-1), byte] : byte));
+	return new Bytes(Uint8Array.from([...dataOf(before), ...escaped, ...dataOf(after)])).simplify();
+}
+
+// glob converts search input to a pattern. Input without an asterisk is a literal part of a name.
+/** @param {Key} typed */
+export function glob(typed, before = '*') {
+	const value = typeof typed === 'string' ? typed.trim() : typed;
+	return dataOf(value).includes(star) ? value : escapeGlob(value, value ? before : '', '*');
+}
 
 // scan yields batches of about most matching keys from all masters: {keys, node, looked}. looked is the approximate
 // number of keys scanned. Keys may repeat. With findHidden, hasHidden is true if the server has withheld names.
@@ -31,12 +42,15 @@ export async function* scan(ctx, pattern, { type = '', most = 1000, findHidden =
 /** @param {Context} ctx */
 export async function placement(ctx) {
 	const describe = async (node) => {
-		const [info] = await ctx.runAll([['INFO', 'server']], { node });
-		const [nodes] = await ctx.runAll([['CLUSTER', 'NODES']], { node });
+		const at = ctx.forNode(node);
+		const [info, nodes] = await at.runOptional([
+			['INFO', 'server'],
+			['CLUSTER', 'NODES'],
+		]);
 		const own = String(nodes).match(/^.* myself,.*$/m)?.[0] ?? '';
 		const slots = own.split(' ').slice(8);
 		const counts = [...own.matchAll(/\[(\d+)->-/g)].map(([, slot]) => ['CLUSTER', 'COUNTKEYSINSLOT', slot]);
-		const unmoved = counts.length > 0 ? await ctx.runAll(counts, { node }) : [];
+		const unmoved = await at.runOptional(counts);
 		return [node, String(info).match(/^run_id:\w+/m), slots, unmoved].join(' ');
 	};
 	return (await Promise.all((await ctx.masters()).map(describe))).sort().join('\n');
@@ -47,8 +61,9 @@ export class Scan {
 	/** @param {Context} ctx */
 	constructor(ctx, pattern, type) {
 		this.ctx = ctx;
-		this.steps = scan(ctx, pattern, { type });
 		this.keys = new Map(); // by display name
+		this.restart = () => Object.assign(this, { steps: scan(ctx, pattern, { type }), looked: 0 });
+		this.steps = scan(ctx, pattern, { type });
 		this.looked = 0;
 		this.done = false;
 	}
@@ -62,7 +77,10 @@ export class Scan {
 	async more(wanted, signal, progress) {
 		const enough = this.keys.size + wanted;
 		while (!this.done && this.keys.size < enough && !signal.aborted) {
-			const { value, done } = await this.steps.next();
+			const { value, done } = await this.steps.next().catch((error) => {
+				this.restart(); // a generator that has thrown would report the end
+				throw error;
+			});
 			this.done = done;
 			value?.keys.forEach((key) => this.add(key));
 			this.looked += value?.looked ?? 0;

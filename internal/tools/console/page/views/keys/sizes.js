@@ -7,16 +7,16 @@ export const samples = 20_000; // elements measured per key; the server's defaul
 let hasWithCold; // whether the server has the option WITHCOLD; undefined until a reply has shown that
 
 // measure returns {size, cold} for each key, where cold is the part of size that is in a tier. The result is null for a
-// missing key, and an error for one that the user may not read.
+// missing key, and undefined for one that the user may not measure.
 /** @param {Context} ctx */
-export async function measure(ctx, keys, node = ctx.node) {
+export async function measure(ctx, keys) {
 	const usage = (key, withCold) => ['MEMORY', 'USAGE', key, 'SAMPLES', samples, ...(withCold ? ['WITHCOLD'] : [])];
 	if (hasWithCold === undefined && keys.length > 0) {
-		const [reply] = await ctx.runAll([usage(keys[0], true)], { node });
-		hasWithCold = reply instanceof Error ? (reply.message === 'ERR syntax error' ? false : undefined) : true;
+		const [{ error }] = await ctx.settle([usage(keys[0], true)]);
+		hasWithCold = error ? (error.message === 'ERR syntax error' ? false : undefined) : true;
 	}
 	const commands = keys.map((key) => usage(key, hasWithCold));
-	return (await ctx.runAll(commands, { node })).map((reply) => {
+	return (await ctx.runOptional(commands)).map((reply) => {
 		const [memory, cold = 0] = [reply].flat();
 		return typeof memory === 'number' ? { size: memory + cold, cold } : reply;
 	});

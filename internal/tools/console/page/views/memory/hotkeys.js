@@ -1,9 +1,7 @@
 // Hot keys, found with HOTKEYS or from the access frequencies of an LFU eviction policy.
 
 import { objectOf, pairs } from '../../api.js';
-import { checkReplies } from '../../checked-write.js';
-import { button, bytes, h, numberColumn, table } from '../../ui.js';
-
+import { button, bytes, h, numberColumn, plural, share, table } from '../../ui.js';
 import { keyButton } from '../values/elements.js';
 
 const seconds = 5; // sampling time
@@ -22,7 +20,7 @@ export function hotKeys(ctx) {
 	const watched = table(
 		[
 			keyColumn,
-			numberColumn('Share of time', ({ time }) => time, percent),
+			numberColumn('Share of time', ({ time }) => time, share),
 			numberColumn('Traffic', ({ traffic }) => traffic, bytes),
 		],
 		{ label: 'Hot keys', empty: 'No keys were accessed.' },
@@ -32,22 +30,22 @@ export function hotKeys(ctx) {
 	});
 	watched.el.hidden = frequent.el.hidden = true;
 	const start = button(`Sample for ${seconds} seconds`, async () => {
-		start.disabled = true;
 		state.textContent = 'Sampling key accesses …';
-		await ctx.try(async () => {
-			watched.show(await sample(ctx));
-			watched.el.hidden = false;
-		});
-		state.textContent = advice;
-		start.disabled = false;
+		watched.el.hidden = true;
+		const { rows, others } = await sample(ctx).finally(() => (state.textContent = advice));
+		watched.show(rows);
+		watched.el.hidden = false;
+		state.append(
+			` The shares are of all commands in ${seconds} seconds. The server counts a name in all databases.`,
+		);
+		state.append(others > 0 ? ` Left out: ${plural(others, 'name')} without a key in db ${ctx.db}.` : '');
 	});
 	if (!ctx.may('HOTKEYS START')) {
 		start.hidden = true;
-		state.textContent = 'HOTKEYS is not available, so finding hot keys requires an LFU maxmemory-policy.';
+		state.textContent = advice + ' Without HOTKEYS, finding one requires an LFU maxmemory-policy.';
 	}
 	const show = (found) => {
-		state.textContent = advice;
-		frequent.el.hidden = false;
+		frequent.el.hidden = found.length === 0;
 		frequent.show(found);
 	};
 	return {
@@ -56,33 +54,28 @@ export function hotKeys(ctx) {
 	};
 }
 
-const percent = (share) => (100 * share).toFixed(1) + ' %';
-
-// sample runs HOTKEYS on all masters and returns [{key, time, traffic}]. time is the key's share of the command time,
-// and traffic is in bytes.
+// sample runs HOTKEYS on all masters. It returns the hot keys of the database as rows, [{key, time, traffic}], and the
+// number of others. time is the key's share of the command time of all masters, and traffic is in bytes.
 /** @param {Context} ctx */
 async function sample(ctx) {
 	const masters = await ctx.masters();
-	const runOnMasters = async (command) => {
-		const replies = await Promise.all(masters.map((node) => ctx.runAll([command], { node })));
-		checkReplies(replies.flat());
-		return replies.flat();
-	};
+	const runOnMasters = (command) => Promise.all(masters.map((node) => ctx.forNode(node).run(...command)));
 	const metrics = ['METRICS', 2, 'CPU', 'NET', 'COUNT', maxKeys];
 	await runOnMasters(['HOTKEYS', 'START', ...metrics, 'DURATION', seconds]);
 	await ctx.sleep(seconds * 1000 + 200);
-	const reports = await runOnMasters(['HOTKEYS', 'GET']);
+	const reports = (await runOnMasters(['HOTKEYS', 'GET'])).map((report) => objectOf(report?.[0] ?? []));
 	await runOnMasters(['HOTKEYS', 'STOP']);
 	await runOnMasters(['HOTKEYS', 'RESET']);
-	const found = reports.flatMap((report) => {
-		const fields = objectOf(report?.[0] ?? []);
+	const totalTime = reports.reduce((sum, fields) => sum + (fields['all-commands-all-slots-us'] ?? 0), 0) || 1;
+	const found = reports.flatMap((fields) => {
 		const traffic = new Map(pairs(fields['by-net-bytes'] ?? []).map(([key, n]) => [String(key), n]));
-		const totalTime = fields['all-commands-all-slots-us'] || 1;
 		return pairs(fields['by-cpu-time-us'] ?? []).map(([key, time]) => ({
 			key,
 			time: Number(time) / totalTime,
 			traffic: traffic.get(String(key)) ?? 0,
 		}));
 	});
-	return found.sort((a, b) => b.time - a.time);
+	const types = await ctx.runOptional(found.map(({ key }) => ['TYPE', key]));
+	const rows = found.filter((_, i) => types[i] !== 'none').sort((a, b) => b.time - a.time);
+	return { rows, others: found.length - rows.length };
 }

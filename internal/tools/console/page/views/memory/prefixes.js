@@ -1,41 +1,45 @@
-// Sizes by key prefix. Segments that look like IDs are merged, so user:7:name and user:8:name both count as
-// user:*:name.
+// Sizes by key prefix, in two trees. One has the names as they are. In the other, numbers and IDs are replaced, so that
+// user:7:name and user:8:name both count as user:*:name. The page shows the second, and takes from the first the
+// largest members of a merged row.
 
 import { displayName } from '../../api.js';
-import { bytes, h, plural, redraw } from '../../ui.js';
+import { bytes, h, plural, redraw, share } from '../../ui.js';
 
-const maxBranches = 100_000; // in the whole tree; see prune
+const maxBranches = 100_000; // in each tree; see prune
 const maxDepth = 16;
 const maxRows = 50; // shown per prefix
-const idPattern = /^(\d+|[0-9a-f-]{12,}|.*\d{4,}.*):?$/i;
+const maxMembers = 10; // shown per merged row
 
-// A branch isPruned if it has lost children, and isPartial if it may have had other keys before it was pruned.
-function newBranch(prefix, isPartial) {
-	return { prefix, isPartial, isPruned: false, keys: 0, size: 0, cold: 0, children: new Map() };
+const uuid = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/;
+const token = /(?<![a-z\d])(?=[a-z]*\d)(?:[\da-f]{8,}|[a-z\d]{20,})(?![a-z\d])/;
+const ids = new RegExp(`${uuid.source}|${token.source}|\\d+`, 'gi');
+
+// split splits a name after each separator. A hyphen is one only in a name without others.
+const split = (name) => name.split(/[:/._|#]/.test(name) || uuid.test(name) ? /(?<=[:/._|#])/ : /(?<=-)/, maxDepth);
+
+// A branch's pattern is its prefix with the IDs replaced. It isPruned if it has lost children, and isPartial if it may
+// have had other keys before it was pruned.
+function newBranch(prefix, pattern = prefix, isPartial = false) {
+	return { prefix, pattern, isPartial, isPruned: false, keys: 0, size: 0, cold: 0, children: new Map() };
 }
 
 const descendants = (branch) => [...branch.children.values()].flatMap((child) => [child, ...descendants(child)]);
 
-export class Prefixes {
-	constructor() {
-		this.root = newBranch('', false);
-		this.branches = 0;
-		this.opened = new Set();
-		this.el = h('div.prefixes');
-	}
+class Tree {
+	root = newBranch('');
+	branches = 0;
 
-	// add adds a key's size to each of its prefixes.
-	add(key, { size, cold }) {
+	// add adds a key's size to each of its prefixes. patterns are its labels with the IDs replaced.
+	add(labels, patterns, { size, cold }) {
 		const path = [this.root];
-		for (const part of displayName(key).split(/(?<=:)/, maxDepth)) {
-			const { children, prefix, isPartial, isPruned } = path.at(-1);
-			const label = idPattern.test(part) ? part.replace(/[^:]+/, '*') : part;
+		labels.forEach((label, i) => {
+			const { children, prefix, pattern, isPartial, isPruned } = path.at(-1);
 			if (!children.has(label)) {
-				children.set(label, newBranch(prefix + label, isPartial || isPruned));
+				children.set(label, newBranch(prefix + label, pattern + patterns[i], isPartial || isPruned));
 				this.branches++;
 			}
 			path.push(children.get(label));
-		}
+		});
 		for (const branch of path) {
 			branch.keys++;
 			branch.size += size;
@@ -60,48 +64,88 @@ export class Prefixes {
 		}
 		this.branches = all.filter(({ size }) => size > limit).length;
 	}
+}
 
-	draw() {
-		redraw(this.el, ...this.rows(this.root));
+// chainOf returns a branch and those below it that have all its keys.
+function chainOf(branch) {
+	const [child] = branch.children.values();
+	return child?.keys === branch.keys ? [branch, ...chainOf(child)] : [branch];
+}
+
+export class Prefixes {
+	names = new Tree();
+	merged = new Tree();
+	opened = new Set();
+	el = h('div.prefixes');
+	sizeOf = (branch) => branch.size;
+	members = new Map(); // the branches of names, by pattern
+
+	add(key, found) {
+		const labels = split(displayName(key));
+		const patterns = labels.map((label) => label.replace(ids, '*'));
+		this.names.add(labels, patterns, found);
+		this.merged.add(patterns, patterns, found);
 	}
 
-	// rows renders the largest children of a branch, and the rest of it as one row.
-	rows(branch) {
-		const largest = [...branch.children.values()].sort((a, b) => b.size - a.size).slice(0, maxRows);
-		const rest = newBranch(branch.prefix + '… (others)', false);
+	// draw shows the rows, ranked by sizeOf({size, cold}).
+	draw(sizeOf = this.sizeOf) {
+		this.sizeOf = sizeOf;
+		this.members = Map.groupBy(descendants(this.names.root), ({ pattern }) => pattern);
+		const { root } = this.merged;
+		redraw(this.el, ...this.rows(root, root.children.values(), maxRows, true));
+	}
+
+	// rows renders the largest parts of a branch, and the rest of it as one row.
+	rows(branch, parts, limit, isMerged) {
+		const largest = [...parts].sort((a, b) => this.sizeOf(b) - this.sizeOf(a)).slice(0, limit);
+		const rest = newBranch('… (others)');
 		for (const name of ['keys', 'size', 'cold']) {
-			rest[name] = largest.reduce((left, child) => left - child[name], branch[name]);
+			rest[name] = largest.reduce((left, part) => left - part[name], branch[name]);
 		}
-		return [...largest, rest].filter(({ keys }) => keys > 0).map((child) => this.row(child));
+		return [...largest, rest].filter(({ keys }) => keys > 0).map((part) => this.row(part, isMerged));
 	}
 
-	row(branch) {
-		while (branch.children.values().next().value?.keys === branch.keys) {
-			[branch] = branch.children.values();
+	row(first, isMerged) {
+		const chain = chainOf(first);
+		const branch = chain.at(-1);
+		// The row is named like its keys as far as they agree. Its members are the prefixes with which they differ.
+		const levels = isMerged ? chain.map(({ pattern }) => this.members.get(pattern) ?? []) : [];
+		const common = levels.findLast((members) => members[0]?.keys === branch.keys)?.[0] ?? newBranch('');
+		const members = levels.find((members) => members[0]?.keys < branch.keys) ?? [];
+		const name = common.prefix + branch.prefix.slice(common.pattern.length);
+		const cells = this.cells(name, branch);
+		if (branch.children.size === 0 && members.length === 0) {
+			return h('div.row', cells);
 		}
-		const bar = h('span.bar', { 'aria-hidden': 'true' });
-		bar.style.width = (100 * branch.size) / this.root.size + '%';
-		const cells = [
-			h('code', { title: branch.prefix }, branch.prefix),
-			h('span.track', bar),
+		const section = (title, rows) => [members.length > 0 && h('p.muted', title), rows];
+		const content = () =>
+			h(
+				'div.inner',
+				members.length > 0 && section('Largest members', this.rows(branch, members, maxMembers, false)),
+				branch.children.size > 0 &&
+					section('By the rest of the name', this.rows(branch, branch.children.values(), maxRows, isMerged)),
+			);
+		const id = isMerged + branch.prefix;
+		const ontoggle = () => {
+			this.opened[el.open ? 'add' : 'delete'](id);
+			el.append(el.open && el.childElementCount === 1 ? content() : '');
+		};
+		const open = this.opened.has(id);
+		const el = h('details', { open, ontoggle }, h('summary.row', cells), open && content());
+		return el;
+	}
+
+	cells(name, branch) {
+		const value = this.sizeOf(branch) / (this.sizeOf(this.merged.root) || 1);
+		return [
+			h('code', name),
+			h('span.number', h('meter', { value, 'aria-hidden': 'true' }), h('span', share(value))),
 			h('span.number', plural(branch.keys, 'key')),
 			h(
 				'span.number',
 				(branch.isPartial ? '≥ ' : '') + bytes(branch.size),
-				branch.cold > 0 && h('div.muted', bytes(branch.cold) + ' cold'),
+				branch.cold > 0 && h('div.muted', bytes(branch.size - branch.cold) + ' resident'),
 			),
 		];
-		if (branch.children.size === 0) {
-			return h('div.row', cells);
-		}
-		const open = this.opened.has(branch.prefix);
-		const inner = h('div.inner', open && this.rows(branch));
-		const toggle = ({ target }) => {
-			if (target.open && inner.childElementCount === 0) {
-				inner.append(...this.rows(branch));
-			}
-			this.opened[target.open ? 'add' : 'delete'](branch.prefix);
-		};
-		return h('details', { open, ontoggle: toggle }, h('summary.row', cells), inner);
 	}
 }

@@ -1,8 +1,9 @@
 // The dialog for creating an index. It samples existing keys and infers the type of each field.
 
-import { Bytes, Truncated, pairs } from '../../api.js';
+import { Bytes, Truncated, dataOf, pairs } from '../../api.js';
 import { button, dialog, field, h, notice, plural, saveDialog, select } from '../../ui.js';
 import { escapeGlob, scan } from '../keys/scan.js';
+import { quoteName } from '../values/json-tree.js';
 
 const sampleSize = 100; // keys
 const maxValueBytes = 512 << 10; // limits the sample to about 50 MB of JSON
@@ -21,11 +22,10 @@ export async function createIndex(ctx) {
 		],
 		{ action: 'Next' },
 	);
-	/** @type {Awaited<ReturnType<typeof sample>>} */
-	let found = null;
-	if (!target || !(await ctx.try(async () => (found = await sample(ctx, target.prefix))))) {
+	if (!target) {
 		return null;
 	}
+	const found = await sample(ctx, target.prefix);
 	const kind = select({ name: 'kind', value: found.kind }, ['HASH', 'JSON']);
 	const rows = h('div.schema', found.fields.map(row));
 	const emptyRow = () => row({ path: '', name: '', type: 'TEXT' });
@@ -71,14 +71,11 @@ function declaration(row) {
 // It uses either hashes or JSON documents, whichever type it finds first.
 /** @param {Context} ctx */
 async function sample(ctx, prefix) {
-	const pattern = escapeGlob(prefix) + '*';
+	const pattern = escapeGlob(prefix, '', '*');
 	const keys = [];
 	let type = '';
 	for await (const { keys: some, node } of scan(ctx, pattern)) {
-		const all = await ctx.runAll(
-			some.map((key) => ['TYPE', key]),
-			{ node },
-		);
+		const all = await ctx.forNode(node).runOptional(some.map((key) => ['TYPE', key]));
 		type ||= all.find((type) => type === 'hash' || type === 'ReJSON-RL') ?? '';
 		keys.push(...some.filter((_, i) => all[i] === type));
 		if (keys.length >= sampleSize) {
@@ -87,52 +84,74 @@ async function sample(ctx, prefix) {
 	}
 	const json = type === 'ReJSON-RL';
 	const read = keys.slice(0, sampleSize).map((key) => [json ? 'JSON.GET' : 'HGETALL', key]);
-	const replies = await ctx.withTruncation(maxValueBytes).runAll(read);
-	const whole = replies.filter((reply) => reply && !(reply instanceof Error || reply instanceof Truncated));
+	const replies = await ctx.withTruncation(maxValueBytes).runOptional(read);
+	const whole = replies.filter((reply) => reply && !(reply instanceof Truncated));
 	const found = whole.flatMap((reply) => (json ? leaves(JSON.parse(reply), '$') : pairs(reply)));
 	const byPath = Map.groupBy(found, ([path]) => String(path));
-	const fields = [...byPath].map(([path, all]) => ({
-		path,
-		name: nameOfPath(path),
-		...inferType(all.map(([, value]) => value)),
-	}));
+	const fields = [];
+	for (const [path, all] of byPath) {
+		const values = all.map(([, value]) => value);
+		const field = { path, name: nameOfPath(path), ...(json ? inferJSONType(values) : inferHashType(values)) };
+		while (fields.some(({ name }) => name === field.name)) {
+			field.name += '_';
+		}
+		fields.push(...(values.every((value) => value === container) ? [] : [field]));
+	}
 	return { kind: json ? 'JSON' : 'HASH', keys: whole.length, skipped: read.length - whole.length, fields };
 }
 
 // nameOfPath returns a name that needs no escapes in a query.
 const nameOfPath = (path) => path.match(/[\p{L}\p{N}_]+/gu)?.join('_') ?? path;
 
-// leaves returns [path, value] for each scalar and vector in a JSON value.
+const container = Symbol('an object, or an array that is not only of numbers');
+
+// leaves returns [path, value] for each part of a JSON value that is not null. An array of numbers is one part.
 function leaves(value, path) {
 	const isArray = Array.isArray(value);
-	const isVector = isArray && value.length >= minVectorLength && value.every((n) => typeof n === 'number');
-	if (isVector || typeof value !== 'object') {
+	if (typeof value !== 'object' || (isArray && value.length > 0 && value.every((n) => typeof n === 'number'))) {
 		return [[path, value]];
 	}
-	const step = (name) => (/^[\p{L}_][\p{L}\p{N}_]*$/u.test(name) ? '.' + name : `[${JSON.stringify(name)}]`);
-	return Object.entries(value ?? {}).flatMap(([name, item]) => leaves(item, path + (isArray ? '[*]' : step(name))));
+	const step = (name) => (/^[\p{L}_][\p{L}\p{N}_]*$/u.test(name) ? '.' + name : `[${quoteName(name)}]`);
+	const parts = Object.entries(value ?? {}).flatMap(([name, item]) =>
+		leaves(item, path + (isArray ? '[*]' : step(name))),
+	);
+	return value === null ? [] : [[path, container], ...parts];
 }
 
-// inferType returns {type, dimensions} for a field with these values.
-function inferType(values) {
-	const vector = values.find(Array.isArray);
-	if (vector) {
-		return { type: 'VECTOR', dimensions: vector.length };
+// The functions below return {type, dimensions} for a field with some values. A value of another type would keep its
+// whole document out of the index, so they propose only a type that fits all, or none.
+
+function inferJSONType(values) {
+	const all = (test) => values.every(test);
+	const { length } = values[0];
+	if (length >= minVectorLength && all((value) => Array.isArray(value) && value.length === length)) {
+		return { type: 'VECTOR', dimensions: length };
 	}
-	const binary = values.find((value) => (value.prefix ?? value) instanceof Bytes);
-	if (binary) {
-		const { length } = binary.data ?? binary;
-		return length % 4 === 0 ? { type: 'VECTOR', dimensions: length / 4 } : { type: '' };
-	}
-	const texts = values.map(String);
-	const all = (test) => texts.every((text) => test.test(text));
-	if (all(/^-?\d+(\.\d+)?(e[+-]?\d+)?$/i)) {
+	if (all((value) => typeof value === 'number' || Array.isArray(value))) {
 		return { type: 'NUMERIC' };
 	}
-	if (all(/^-?\d+(\.\d+)?,\s*-?\d+(\.\d+)?$/)) {
-		return { type: 'GEO' };
+	if (all((value) => typeof value === 'string')) {
+		return inferTextType(values);
 	}
+	return { type: all((value) => ['string', 'boolean'].includes(typeof value)) ? 'TAG' : '' };
+}
+
+function inferHashType(values) {
+	if (values.some((value) => (value.prefix ?? value) instanceof Bytes)) {
+		const [length, ...others] = new Set(values.map((value) => (value.prefix ? value : dataOf(value)).length));
+		return length % 4 === 0 && others.length === 0 ? { type: 'VECTOR', dimensions: length / 4 } : { type: '' };
+	}
+	const isNumber = (text) => /^-?\d+(\.\d+)?(e[+-]?\d+)?$/i.test(text) && isFinite(text);
+	return values.every(isNumber) ? { type: 'NUMERIC' } : inferTextType(values.map(String));
+}
+
+function inferTextType(texts) {
+	const isPlace = (text) => {
+		const [, longitude, latitude] = /^-?(\d+(?:\.\d+)?),-?(\d+(?:\.\d+)?)$/.exec(text) ?? [];
+		return Number(longitude) <= 180 && Number(latitude) <= 85;
+	};
 	const isShort = texts.every((text) => text.length <= maxTagLength);
 	const isRepeated = new Set(texts).size * 2 <= texts.length;
-	return { type: isShort && (isRepeated || all(/^\S+$/)) ? 'TAG' : 'TEXT' };
+	const isTag = isShort && (isRepeated || texts.every((text) => /^\S+$/.test(text)));
+	return { type: texts.every(isPlace) ? 'GEO' : isTag ? 'TAG' : 'TEXT' };
 }

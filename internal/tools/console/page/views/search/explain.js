@@ -1,5 +1,6 @@
 // Trees for the query plan (FT.EXPLAIN), the query profile (FT.PROFILE) and score explanations.
 
+import { attempt } from '../../action.js';
 import { pairs } from '../../api.js';
 import { button, count, h } from '../../ui.js';
 
@@ -100,20 +101,16 @@ export function explanation(ctx, explain, profile) {
 	};
 	const el = h(
 		'details.explanation',
-		{ hidden: true, ontoggle: () => el.open && ctx.try(showPlan) },
+		{ hidden: true, ontoggle: () => el.open && attempt(showPlan) },
 		h('summary', 'Query plan'),
 		tree,
-		ctx.may('FT.PROFILE') &&
-			h(
-				'div.actions',
-				button('Profile', () => ctx.try(showProfile)),
-			),
+		ctx.may('FT.PROFILE') && h('div.actions', button('Profile', showProfile)),
 	);
 	// The caller invokes changed after each new query.
 	const changed = () => {
 		el.hidden = !ctx.may('FT.EXPLAIN');
 		if (el.open && !el.hidden) {
-			ctx.try(showPlan);
+			attempt(showPlan);
 		}
 	};
 	return { el, changed };

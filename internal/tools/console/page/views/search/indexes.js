@@ -6,7 +6,7 @@ import { bytes, column, count, h, numberColumn, plainButton, plural, table } fro
 // parseIndex parses a reply to FT.INFO: {name, json, prefixes, fields, documents, memory, indexedShare, failures}.
 // Without a reply it returns only the name, and fields is null.
 export function parseIndex(name, reply) {
-	if (!reply || reply instanceof Error) {
+	if (!reply) {
 		return { name, fields: null };
 	}
 	const info = new Map(pairs(reply));
@@ -84,11 +84,19 @@ export function indexTable(open) {
 	return { el: list.el, show, choose };
 }
 
-const covers = ({ json, prefixes }) =>
-	prefixes && [json ? 'JSON ' : 'hashes ', h('code', prefixes.map((prefix) => prefix + '*').join(' '))];
+const covers = ({ json, prefixes, failures, failure }) =>
+	prefixes && [
+		json ? 'JSON ' : 'hashes ',
+		h('code', prefixes.map((prefix) => prefix + '*').join(' ')),
+		failures > 0 && h('p.error.long', 'Last failure: ', failure),
+	];
+
+// dialectOf returns the dialect of the console's queries. With 3, a JSON path returns all of its values.
+/** @param {{json?: boolean}} index */
+export const dialectOf = ({ json }) => (json ? 3 : 2);
 
 // state shows the indexing progress and the number of indexing failures.
-const state = ({ indexedShare, failures, failure }) => [
+const state = ({ indexedShare, failures }) => [
 	indexedShare < 1 && h('div.muted', `${Math.floor(indexedShare * 100)} % indexed`),
-	failures > 0 && h('div.error', { title: failure }, plural(failures, 'failure')),
+	failures > 0 && h('div.error', plural(failures, 'failure')),
 ];

@@ -2,7 +2,7 @@
 
 import { form, h, plural } from '../../ui.js';
 import { parseJSON } from '../values/json-tree.js';
-import { parseResults } from './indexes.js';
+import { dialectOf, parseResults } from './indexes.js';
 
 const sampleSize = 1000; // documents searched for tag values
 const maxSuggestions = 12; // tag values offered
@@ -61,7 +61,7 @@ async function suggest(before, fields, values, withSyntax) {
 /** @param {Context} ctx */
 async function tagValues(ctx, index, { name, separator }, begin) {
 	const query = begin.length > 1 ? `@${name}:{${escapeTag(begin)}*}` : '*'; // a prefix query needs two characters
-	const options = ['WITHSCORES', 'RETURN', 1, name, 'LIMIT', 0, sampleSize, 'DIALECT', index.json ? 3 : 2];
+	const options = ['WITHSCORES', 'RETURN', 1, name, 'LIMIT', 0, sampleSize, 'DIALECT', dialectOf(index)];
 	const found = new Map();
 	for (const [, , fields] of parseResults(await ctx.run('FT.SEARCH', index.name, query, ...options)).rows) {
 		for (const value of split(fields.get(name), separator)) {

@@ -2,11 +2,12 @@
 
 import { Bytes, displayName } from '../../api.js';
 import { button, dialog, h, plainButton } from '../../ui.js';
-import { keyButton, pagedTable, rowButton, valueCell } from '../values/elements.js';
+import { keyButton, pagedTable, rowButton } from '../values/elements.js';
 import { parseExact } from '../values/json-tree.js';
-import { forPreview } from '../values/preview.js';
+import { readPreview } from '../values/preview.js';
+import { valueCell } from '../values/viewer.js';
 import { branch, explanation, scoreTree } from './explain.js';
-import { parseResults, parseIndex } from './indexes.js';
+import { dialectOf, parseResults, parseIndex } from './indexes.js';
 import { queryField } from './query.js';
 
 const pageSize = 20; // documents per request
@@ -18,9 +19,9 @@ const distance = '__distance'; // alias of the KNN distance in replies
 export class Search {
 	// The constructor fills panel for the named index. remove is called to delete the index.
 	constructor(view, name, panel, remove) {
-		this.controller = new AbortController();
 		this.view = view;
-		this.ctx = view.withSignal(this.controller.signal);
+		this.ctx = view.child().withStatus();
+		this.running = this.ctx.child(); // the context of the current query
 		this.name = name;
 		/** @type {ReturnType<typeof parseIndex>} */
 		this.index = { name, fields: null };
@@ -47,23 +48,16 @@ export class Search {
 			),
 			this.fields,
 			this.query.el,
+			this.ctx.status.el,
 			this.similarNote,
 			this.explanation.el,
 			this.found,
 		);
-		this.schemaLoaded = this.loadSchema();
-	}
-
-	end() {
-		this.controller.abort();
 	}
 
 	// loadSchema reads the index's fields and updates the field buttons and sort options.
 	async loadSchema() {
-		if (!this.ctx.may('FT.INFO')) {
-			return;
-		}
-		const [reply] = await this.ctx.runAll([['FT.INFO', this.name]]).catch((error) => [error]);
+		const [reply] = await this.ctx.runOptional(this.ctx.may('FT.INFO') ? [['FT.INFO', this.name]] : []);
 		this.index = parseIndex(this.name, reply);
 		const { fields } = this.index;
 		const insert = (name) => () => {
@@ -83,6 +77,7 @@ export class Search {
 					? h('span', name, ' ', h('span.type', type))
 					: h('button', { type: 'button', onclick: insert(name) }, name, ' ', h('span.type', type)),
 			),
+			h('span.muted', `Queries use DIALECT ${dialectOf(this.index)}`),
 		);
 		const sortable = (fields ?? []).filter((field) => field.sortable);
 		const { value } = this.sortBy;
@@ -97,68 +92,56 @@ export class Search {
 	}
 
 	// go runs the entered query and records it in the URL.
-	go(similarTo) {
+	go(...similar) {
 		const { value } = this.query.input;
-		const path = [this.name, ...(value || similarTo ? [value] : []), ...(similarTo ? [similarTo] : [])];
+		const path = [this.name, ...(value || similar.length > 0 ? [value] : []), ...similar];
 		if (String(path) === String(this.view.path)) {
-			this.run(value, similarTo);
+			this.run(value, ...similar);
 		} else {
 			this.view.go('search', ...path);
 		}
 	}
 
-	// run shows the results of a query. If similarTo is a key, it shows the matches that are nearest to that document.
-	async run(query, similarTo) {
-		const runToken = {};
-		this.running = runToken;
+	// run shows the results of a query. If similarTo is a key, it shows the matches that are nearest to that document in
+	// the vector field named by. The query is repeated while the index is incomplete, or the server is unavailable.
+	run(query, similarTo, by) {
+		this.running.cancel();
+		const ctx = (this.running = this.ctx.child());
 		if (this.query.input.value !== query) {
 			this.query.input.value = query;
 		}
-		const attempt = () => this.attempt(runToken, query, similarTo);
-		await attempt();
-		this.refreshWhileIndexing(runToken, attempt);
-	}
-
-	// attempt shows the results or the error of a query, unless another one has been run since.
-	async attempt(runToken, query, similarTo) {
 		const text = query.trim() || '*';
-		try {
-			await this.schemaLoaded;
-			const search = similarTo === undefined ? { text, params: [] } : await this.knnSearch(text, similarTo);
-			if (runToken !== this.running) {
-				return;
-			}
+		const attempt = async () => {
+			await this.loadSchema();
+			const search = similarTo === undefined ? { text, params: [] } : await this.knnSearch(text, similarTo, by);
+			ctx.signal.throwIfAborted();
 			this.search = search;
 			this.similarNote.hidden = similarTo === undefined;
-			const first = await this.read(0);
-			if (runToken === this.running) {
-				await this.show(first);
-				this.explanation.changed();
-			}
-		} catch (error) {
-			if (runToken === this.running && !this.ctx.signal.aborted) {
-				this.found.replaceChildren(...renderError(error, text, this.ctx));
-				this.explanation.el.hidden = true;
-			}
-		}
-	}
-
-	// refreshWhileIndexing repeats the search until the index is complete. Until then, a search can fail.
-	refreshWhileIndexing(runToken, attempt) {
-		const done = new AbortController();
-		this.ctx.withSignal(done.signal).every(refreshInterval, async () => {
-			if (this.index?.indexedShare < 1 && runToken === this.running) {
-				await this.loadSchema();
-				await attempt();
-			} else {
-				done.abort();
-			}
+			const first = await this.read(ctx, 0);
+			this.show(first);
+			this.explanation.changed();
+		};
+		this.found.replaceChildren();
+		this.explanation.el.hidden = true;
+		ctx.load(async () => {
+			do {
+				await attempt().catch((error) => this.showError(error, text));
+				await ctx.sleep(this.index.indexedShare < 1 ? refreshInterval : 0);
+			} while (this.index.indexedShare < 1);
 		});
 	}
 
+	// showError explains a query that the server has rejected, and throws other errors.
+	showError(error, text) {
+		if (!/^(SEARCH_|NOPERM|Syntax error)/.test(error.message)) {
+			throw error;
+		}
+		this.found.replaceChildren(...renderError(error, text, this.ctx));
+	}
+
 	// knnSearch builds a KNN query from the vector of a document, with the query text as the filter.
-	async knnSearch(text, key) {
-		const field = this.vectorField();
+	async knnSearch(text, key, by) {
+		const field = this.vectorFields.find(({ name }) => name === (by ?? name));
 		const vector = field && (await readVector(this.ctx, this.index, field, key));
 		if (!vector) {
 			throw new Error(`${displayName(key)} has no vector in this index.`);
@@ -172,18 +155,17 @@ export class Search {
 		};
 	}
 
-	vectorField() {
-		return this.index.fields?.find(({ type }) => type === 'VECTOR');
+	get vectorFields() {
+		return (this.index.fields ?? []).filter(({ type }) => type === 'VECTOR');
 	}
 
 	command(name, ...options) {
 		const { text, params } = this.search;
 		const query = name === 'FT.PROFILE' ? ['SEARCH', 'QUERY', text] : [text];
-		// With DIALECT 3, a JSON path returns all of its values instead of the first.
-		return [name, this.name, ...query, ...options, ...params, 'DIALECT', this.index.json ? 3 : 2];
+		return [name, this.name, ...query, ...options, ...params, 'DIALECT', dialectOf(this.index)];
 	}
 
-	async read(from) {
+	async read(ctx, from) {
 		const { near } = this.search;
 		const wanted = this.index.fields && [...(near ? [distance] : []), ...this.columns().map(({ name }) => name)];
 		const order = near ? [distance, 'ASC'] : this.sortBy.value ? splitOrder(this.sortBy.value) : null;
@@ -193,7 +175,7 @@ export class Search {
 			...(order ? ['SORTBY', ...order] : []),
 			...['LIMIT', from, pageSize],
 		];
-		return parseResults(await forPreview(this.ctx).run(...this.command('FT.SEARCH', ...options)));
+		return parseResults(await readPreview(ctx, this.command('FT.SEARCH', ...options)));
 	}
 
 	// columns returns the fields to show. Without FT.INFO, it uses the fields of the returned documents.
@@ -204,14 +186,20 @@ export class Search {
 	}
 
 	// show renders the first page of results. Further pages are loaded on demand.
-	async show(first) {
-		const { index, ctx } = this;
+	show(first) {
+		this.listing?.cancel();
+		const ctx = (this.listing = this.running.child());
+		const { index, vectorFields } = this;
 		if (first.total === 0) {
 			const part = index.indexedShare < 1 ? ' Indexing is still in progress.' : '';
 			this.found.replaceChildren(h('p.empty', `No matching documents.${part}`));
 			return;
 		}
-		const canCompare = this.vectorField() && ctx.may(index.json ? 'JSON.GET' : 'HGET');
+		const canCompare = vectorFields.length > 0 && ctx.may(index.json ? 'JSON.GET' : 'HGET');
+		const similar = (key, { name }) =>
+			rowButton(ctx, 'FT.SEARCH', vectorFields.length > 1 ? `Similar by ${name}` : 'Similar', key, () =>
+				this.go(key, name),
+			);
 		const list = pagedTable(ctx, {
 			noun: 'document',
 			columns: [
@@ -225,17 +213,17 @@ export class Search {
 					cell: ([, , fields]) => valueCell(formatValue(fields.get(name), index)),
 				})),
 			],
-			buttons: canCompare && (([key]) => rowButton(ctx, 'FT.SEARCH', 'Similar', key, () => this.go(key))),
+			buttons: canCompare && (([key]) => vectorFields.map((field) => similar(key, field))),
 			live: false,
 		});
 		const more = async (from) => {
-			const found = from === null ? first : await this.read(from);
+			const found = from === null ? first : await this.read(ctx, from);
 			const next = (from ?? 0) + pageSize;
 			return [found.rows, next < first.total ? next : null];
 		};
 		const warnings = first.warnings.map((text) => h('p.error', text));
 		this.found.replaceChildren(...warnings, list.el);
-		await list.show(more, () => first.total);
+		list.show(more, () => first.total);
 	}
 
 	// score returns a button with the score, which opens the score explanation.
@@ -248,7 +236,7 @@ export class Search {
 			await dialog('Score explanation', body, { action: '' });
 		};
 		const about = `Score of ${key}: ${rounded(score)}`;
-		return plainButton(rounded(score), () => this.ctx.try(explain), { 'aria-label': about });
+		return plainButton(rounded(score), explain, { 'aria-label': about });
 	}
 }
 

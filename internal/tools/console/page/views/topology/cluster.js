@@ -1,10 +1,9 @@
 // Cluster operations. The console runs them as redis-cli --cluster would; this module shows the plan and the progress.
 
-import { cluster } from '../../api.js';
-import { checkReplies } from '../../checked-write.js';
+import { cluster, replyOf } from '../../api.js';
 import { confirm, count, dialog, field, h, notice, plural, select, table } from '../../ui.js';
 import { timeLeft } from './migrations.js';
-import { nameWithLag, selectWithPlan, serverSelect, steps } from './replication.js';
+import { endFailover, isPromoted, nameWithLag, selectWithPlan, serverSelect, steps } from './replication.js';
 
 const titles = {
 	rebalance: 'Rebalance',
@@ -24,13 +23,9 @@ export class Manager {
 		this.ctx = ctx;
 		this.group = group;
 		this.operation = operation;
-		this.offers = [];
+		this.offers = null; // the actions that the user may begin
 		this.busy = false; // a job is being planned, reviewed or executed
 		this.shown = false;
-	}
-
-	async loadActions() {
-		({ offers: this.offers } = await this.request({ action: 'offers' }));
 	}
 
 	may(action) {
@@ -42,11 +37,12 @@ export class Manager {
 		return cluster({ member: this.group.liveNode, ...params }, this.ctx.signal);
 	}
 
-	begin(params) {
-		return this.ctx.try(async () => this.show(await this.request(params)));
+	async begin(params) {
+		this.show(await this.request(params));
 	}
 
 	async refresh() {
+		this.offers ??= (await this.request({ action: 'offers' })).offers ?? [];
 		this.show(await cluster({}, this.ctx.signal));
 	}
 
@@ -226,7 +222,12 @@ export async function reshard(manager, group) {
 		return;
 	}
 	const sources = chosen.from ? [group.find(chosen.from).id] : ['all'];
-	manager.begin({ action: 'reshard', from: sources, to: group.find(chosen.to).id, slots: Number(chosen.slots) });
+	await manager.begin({
+		action: 'reshard',
+		from: sources,
+		to: group.find(chosen.to).id,
+		slots: Number(chosen.slots),
+	});
 }
 
 // add asks for the address of a node or a shard, and for any further fields.
@@ -234,7 +235,7 @@ async function add(manager, condition, label, ...fields) {
 	const address = field(label, { name: 'node', placeholder: 'host:port', required: true, pattern: '.+:\\d+' });
 	const chosen = await review(titleOf('add-node', manager.group), h('p', condition), address, fields);
 	if (chosen) {
-		manager.begin({ action: 'add-node', ...chosen });
+		await manager.begin({ action: 'add-node', ...chosen });
 	}
 }
 
@@ -270,7 +271,7 @@ export async function removeShard(manager, group) {
 		h('p', 'If the shard has slots, they move to the others first. Afterwards, remove the shard again.'),
 	);
 	if (chosen) {
-		manager.begin(removal(leaders.find(({ host }) => host === chosen.node)));
+		await manager.begin(removal(leaders.find(({ host }) => host === chosen.node)));
 	}
 }
 
@@ -280,9 +281,9 @@ const removal = ({ id, slotCount }) =>
 
 // fix repairs open and uncovered slots. Reassigning the slots of an unreachable master needs a confirmation.
 export async function fix(manager, group) {
-	const unreachable = group.servers.filter(({ info, isMaster }) => !info && isMaster);
+	const unreachable = group.servers.filter(({ isDown, isMaster }) => isDown && isMaster);
 	if (unreachable.length === 0) {
-		manager.begin({ action: 'fix' });
+		await manager.begin({ action: 'fix' });
 		return;
 	}
 	const names = unreachable.map(({ name }) => name).join(', ');
@@ -298,15 +299,15 @@ export async function fix(manager, group) {
 		{ action: 'Review plan', danger: true },
 	);
 	if (confirmed) {
-		manager.begin({ action: 'fix', lost: true });
+		await manager.begin({ action: 'fix', lost: true });
 	}
 }
 
-function removalText({ info, slotCount }) {
+function removalText({ isDown, slotCount }) {
 	if (slotCount) {
 		return `Its ${plural(slotCount, 'slot')} will move to the other masters first. Afterwards, remove the node again.`;
 	}
-	return info
+	return !isDown
 		? 'The node will leave the cluster and be emptied.'
 		: 'The other nodes will forget this node. Do not restart it, or it will rejoin.';
 }
@@ -329,7 +330,7 @@ export async function removeNode(manager, group) {
 	const plan = h('p');
 	const showPlan = (select) => {
 		const server = group.find(select.value);
-		const first = server.info ? '' : prerequisite(group, server);
+		const first = server.isDown ? prerequisite(group, server) : '';
 		select.setCustomValidity(first);
 		plan.textContent = first || removalText(server);
 	};
@@ -346,18 +347,15 @@ export async function removeNode(manager, group) {
 	if (!server) {
 		return;
 	}
-	if (server.info) {
-		manager.begin(removal(server));
+	if (!server.isDown) {
+		await manager.begin(removal(server));
 		return;
 	}
 	const others = group.servers.filter(({ info }) => info).map(({ host }) => host);
 	const commands = steps(others.map((host) => `Run CLUSTER FORGET on ${host}.`));
 	if (await confirm(`Forget ${server.name}`, commands, 'Forget')) {
-		await ctx.try(async () => {
-			const replies = await ctx.runEach([['CLUSTER', 'FORGET', server.id]], others);
-			checkReplies(replies.flat());
-			notice(`${server.name} was removed from the cluster.`);
-		});
+		(await ctx.runEach([['CLUSTER', 'FORGET', server.id]], others)).flat().forEach(replyOf);
+		notice(`${server.name} was removed from the cluster.`);
 	}
 }
 
@@ -369,12 +367,13 @@ export const canFailOver = (group) => candidates(group).length > 0;
 // failOver promotes a replica: without data loss if its master is reachable, and with FORCE otherwise.
 export async function failOver(manager, group) {
 	const { ctx, operation } = manager;
-	const rank = (replica) => (group.find(replica.masterHost)?.info ? 1 : 0);
+	const isLost = (host) => group.find(host)?.isDown ?? true;
+	const rank = (replica) => (isLost(replica.masterHost) ? 0 : 1);
 	const replicas = candidates(group).sort((a, b) => rank(a) - rank(b));
 	const planFor = ({ name, masterHost }) => {
 		const master = group.find(masterHost);
 		const slots = plural(master?.slotCount ?? 0, 'slot');
-		return master?.info
+		return !isLost(masterHost)
 			? [
 					`${master.name} pauses writes until ${name} has caught up.`,
 					`${name} takes over its ${slots}, and ${master.name} becomes its replica. No data is lost.`,
@@ -394,22 +393,16 @@ export async function failOver(manager, group) {
 		await manager.begin({ action: 'close' });
 	}
 	const from = group.find(chosen.to).masterHost;
-	const force = group.find(from)?.info ? [] : ['FORCE'];
-	await ctx.try(async () => {
-		await ctx.forNode(chosen.to).run('CLUSTER', 'FAILOVER', ...force);
-		const title = `${chosen.to} takes over from ${from}`;
-		operation.watch((elapsed) => {
-			if (group.find(chosen.to)?.isMaster) {
-				return operation.end(title, `Done: ${chosen.to} is the master.`);
-			}
-			if (elapsed > 15000) {
-				return operation.end(
-					title,
-					'The failover timed out. It requires votes from a majority of the masters.',
-				);
-			}
-			operation.show({ stage: 'fail over', title, text: 'The replica is taking over.' });
-			return false;
-		});
+	await ctx.forNode(chosen.to).run('CLUSTER', 'FAILOVER', ...(isLost(from) ? ['FORCE'] : []));
+	const title = `${chosen.to} takes over from ${from}`;
+	operation.watch((elapsed) => {
+		if (isPromoted(group, chosen.to)) {
+			return endFailover(operation, title, group, chosen.to);
+		}
+		if (elapsed > 15000) {
+			return operation.end(title, 'The failover timed out. It requires votes from a majority of the masters.');
+		}
+		operation.show({ stage: 'fail over', title, text: 'The replica is taking over.' });
+		return false;
 	});
 }

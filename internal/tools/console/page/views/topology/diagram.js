@@ -15,16 +15,19 @@ export function state(server) {
 	if (server.member) {
 		return server.health;
 	}
-	if (!server.info || server.link === 'down' || server.flags.includes('fail')) {
+	if (server.isDown || server.link === 'down' || server.flags.includes('fail')) {
 		return 'bad';
 	}
-	return server.link === 'syncing' || server.lagBytes > 1e6 || server.lag > 10 ? 'warn' : 'good';
+	return !server.info || server.link === 'syncing' || server.lagBytes > 1e6 || server.lag > 10 ? 'warn' : 'good';
 }
 
 // describe returns a one-line summary of a server.
 export function describe(server) {
 	if (server.member) {
 		return `${server.role} · ${server.condition}`;
+	}
+	if (!server.info && !server.isDown) {
+		return 'state unknown';
 	}
 	if (server.shard) {
 		return describeNode(server);
@@ -100,7 +103,8 @@ function draw(group, width) {
 }
 
 // shardColor returns the CSS class for a master and its slots.
-const shardColor = (group, master) => '.shard-' + (group.ranks.get(master.host) % colors);
+const shardColor = (group, master) =>
+	'.shard-' + (group.servers.filter(({ isMaster }) => isMaster).indexOf(master) % colors);
 
 // tree returns a server with its replicas, recursively. drawn guards against replication cycles.
 function tree(group, server, drawn) {

@@ -6,6 +6,7 @@ import { numbered, parseInfo, replicaLag } from '../../info.js';
 //
 //	host        host:port as the other servers report it; '' if none does
 //	info        parsed INFO; null if the server did not respond
+//	refusal     why the console may not connect to the server; '' if it may
 //	masterHost  host of its master; '' for a master
 //	lagBytes    replication lag in bytes; null if unknown
 //	lag         seconds since the replica's last acknowledgment; null if unknown
@@ -13,9 +14,14 @@ import { numbered, parseInfo, replicaLag } from '../../info.js';
 //
 // Cluster nodes also have id, flags, slots [[first, last], ...], open [{slot, to}] and importing [slot, ...].
 export class Server {
-	constructor(host, info) {
+	/**
+	 * @param {string} host
+	 * @param {{info?: any, error?: Outcome['error']}} answer
+	 */
+	constructor(host, { info = null, error }) {
 		this.host = host;
 		this.info = info;
+		this.refusal = error?.status === 403 ? error.message : '';
 		this.masterHost = masterOf(info);
 		this.lagBytes = null;
 		this.lag = null;
@@ -26,6 +32,11 @@ export class Server {
 
 	get name() {
 		return this.host || (this.info ? `port ${this.info.tcp_port}` : 'the server');
+	}
+
+	// isDown reports whether the server is known not to respond.
+	get isDown() {
+		return !this.info && (!this.refusal || this.flags.includes('fail'));
 	}
 
 	get isMaster() {
@@ -67,7 +78,7 @@ export class Group {
 		this.isCluster = false;
 		this.isDurable = false; // see shards.js
 		this.shards = null; // likewise
-		this.ranks = new Map(); // by master; keeps positions and colors stable while slots move
+		this.info = null; // of the configured server, or of its leader
 		this.runIDs = new Map(); // by host; the last one that it has reported
 	}
 
@@ -85,12 +96,8 @@ export class Group {
 		}
 		const cluster = [...answers.values()].find(({ nodes }) => nodes.length > 0);
 		this.isCluster = Boolean(cluster);
-		this.servers = sorted(cluster ? members(cluster.nodes, answers) : this.replicationServers(answers), this.ranks);
-		for (const { host, isMaster } of this.servers) {
-			if (isMaster && !this.ranks.has(host)) {
-				this.ranks.set(host, this.ranks.size);
-			}
-		}
+		this.info = answers.get('').info;
+		this.servers = sorted(cluster ? members(cluster.nodes, answers) : this.replicationServers(answers));
 		this.hosts = new Set(['', ...this.servers.map(({ host }) => host)]);
 		return this.servers;
 	}
@@ -111,7 +118,7 @@ export class Group {
 			const info = answer.info ?? infos.get(this.runIDs.get(host)) ?? null;
 			const id = info?.run_id ?? host;
 			if (id && !servers.has(id)) {
-				servers.set(id, new Server(host, info));
+				servers.set(id, new Server(host, { ...answer, info }));
 			}
 			names.set(host, servers.get(id)?.host);
 		}
@@ -139,12 +146,12 @@ export class Group {
 	}
 }
 
-function parseReplies(replies) {
-	if (replies instanceof Error || typeof replies[0] !== 'string') {
-		return { error: replies instanceof Error ? replies : replies[0], info: null, nodes: [] };
-	}
-	const [info, nodes] = replies;
-	return { info: parseInfo(info), nodes: typeof nodes === 'string' ? parseNodes(nodes) : [] };
+/** @param {Outcome[]} outcomes */
+function parseReplies([text, nodes]) {
+	const info = text.error ? null : parseInfo(text.reply);
+	// Without its nodes, a cluster would pass for a single server.
+	const error = text.error ?? (info.cluster_enabled && !nodes.error?.isUnavailable ? nodes.error : undefined);
+	return error ? { error, info: null, nodes: [] } : { info, nodes: parseNodes(nodes.reply ?? '') };
 }
 
 // neighbors returns the hosts that a server reports: its cluster nodes, or its master and replicas.
@@ -195,9 +202,8 @@ function members(nodes, answers) {
 	const named = nodes.filter((node) => node.host || node === myself);
 	const servers = named.map((node) => {
 		const answer = answers.get(node.host) ?? {};
-		const { info = null, nodes: view = [] } = node.host ? answer : answers.get('');
-		const self = view.find((other) => other.flags.includes('myself')) ?? node;
-		const server = new Server(node.host, info);
+		const self = answer.nodes?.find((other) => other.flags.includes('myself')) ?? node;
+		const server = new Server(node.host, answer);
 		const master = self.flags.includes('slave') && nodes.find(({ id }) => id === self.master);
 		return Object.assign(server, {
 			id: node.id,
@@ -227,10 +233,14 @@ export function withLag(servers, names = new Map()) {
 	return servers;
 }
 
-function sorted(servers, ranks) {
-	const rank = ({ host }) => ranks.get(host) ?? 1e6;
-	const slot = ({ slots }) => slots[0]?.[0] ?? 1e6;
-	const order = (a, b) => rank(a) - rank(b) || slot(a) - slot(b) || (a.host < b.host ? -1 : 1);
+// sorted orders the shards by their lowest address, which neither a failover nor a migration changes.
+function sorted(servers) {
+	const lowest = ({ host }) =>
+		servers
+			.filter((s) => s.host === host || s.masterHost === host)
+			.map((s) => s.host)
+			.sort()[0];
+	const order = (a, b) => (lowest(a) < lowest(b) ? -1 : 1);
 	const all = new Set();
 	const add = (server) => {
 		if (!all.has(server)) {

@@ -48,7 +48,7 @@ export class Migrations {
 		// Source and target list a migration under the same ID. Prefer the source, which reports more details.
 		const all = new Map();
 		masters.forEach((master, i) => {
-			for (const entry of Array.isArray(replies[i][0]) ? replies[i][0] : []) {
+			for (const entry of replies[i][0].reply ?? []) {
 				const migration = parseEntry(entry, master.info.server_time_usec / 1000);
 				if (migration.source === master.id || !all.has(migration.id)) {
 					all.set(migration.id, migration);

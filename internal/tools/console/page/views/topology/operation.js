@@ -21,6 +21,7 @@ export class OperationCard {
 		this.el.append(this.body, this.messages, this.buttons);
 		this.stage = null;
 		this.check = null;
+		this.update = null; // keeps the text of a result true
 		this.watchedAt = 0;
 		this.elapsed = null; // the argument of check; null until a refresh begins
 	}
@@ -42,6 +43,7 @@ export class OperationCard {
 		if (this.elapsed !== null && this.check?.(this.elapsed)) {
 			this.check = null;
 		}
+		this.update?.();
 	}
 
 	// end shows the result of the operation.
@@ -50,10 +52,22 @@ export class OperationCard {
 		return true;
 	}
 
+	// endWithNew is end for an operation that has given a node a role. hasRole reports whether the node still has it.
+	endWithNew(title, role, host, hasRole) {
+		const lost = `${host} took over, but is no longer the ${role} or does not respond.`;
+		const update = () => {
+			this.end(title, hasRole() ? `Done: ${host} is the ${role}.` : lost);
+			this.update = update;
+		};
+		update();
+		return true;
+	}
+
 	// show updates the card. progress is between 0 and 1, or null for no progress bar. body and buttons are called only
 	// when stage has changed.
 	show({ stage, title, text = '', progress = null, messages = [], body = () => [], buttons = () => [] }) {
 		this.el.hidden = false;
+		this.update = null;
 		this.title.textContent = title;
 		this.text.setAttribute('aria-live', progress === null ? 'polite' : 'off'); // do not announce running counters
 		if (this.text.textContent !== text) {
@@ -71,7 +85,6 @@ export class OperationCard {
 
 	hide() {
 		this.el.hidden = true;
-		this.stage = null;
-		this.check = null;
+		this.stage = this.check = this.update = null;
 	}
 }

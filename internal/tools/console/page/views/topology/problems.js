@@ -2,24 +2,23 @@
 
 import { bytes, duration, plural } from '../../ui.js';
 
-// problems returns [{bad, text, advice}], with problems that lose data or reject clients first. If changing is set, a
-// cluster job is running and open slots are expected.
-export function problems(group, changing = false) {
-	if (group.isDurable) {
-		return group.problems();
-	}
-	const found = [
+// problems returns [{bad, text, advice}]. If changing is set, a cluster job is running and open slots are expected.
+export function problems(group, changing) {
+	const found = group.problems?.() ?? [
 		...group.servers.flatMap((server) => serverProblems(group, server)),
 		...(group.isCluster ? slotProblems(group, changing) : []),
 	];
-	return found.sort((a, b) => b.bad - a.bad);
+	const unknown = group.servers.filter(({ refusal }) => refusal);
+	const text = `The console may not connect to ${unknown.map(({ name }) => name).join(', ')}.`;
+	const advice = `Their state is unknown, and the figures leave them out: ${unknown[0]?.refusal}.`;
+	return unknown.length > 0 ? [...found, { text, advice }] : found;
 }
 
 // serverProblems returns the problems of one master or replica.
 export function serverProblems(group, server) {
 	const { name, info } = server;
 	if (!info) {
-		return [unreachable(group, server)];
+		return server.isDown ? [unreachable(group, server)] : [];
 	}
 	const found = [];
 	if (server.link === 'down') {

@@ -19,10 +19,10 @@ const hasConnected = ({ role, reachable }) => role !== 'vacant' || reachable;
 //	member   its entry in the RAFT STATUS of the leader, or of another node if there is no leader
 //	status   its own RAFT STATUS; null if it did not respond to the console
 class RaftNode extends Server {
-	constructor(member, { info = null, status = null }, leader) {
-		super(member.address, info);
+	constructor(member, answer, leader) {
+		super(member.address, answer);
 		this.member = member;
-		this.status = status;
+		this.status = answer.status ?? null;
 		this.masterHost = member.address === leader ? '' : leader;
 	}
 
@@ -97,27 +97,26 @@ export class RaftGroup extends Group {
 		const nodes = members.map((member) => {
 			// A node that has lost its disk returns with a new ID, so for a while its address has two members.
 			const isOwn = ({ status }) => (member.id ? status?.id === member.id : status?.address === member.address);
-			return new RaftNode(member, answers.find(isOwn) ?? {}, leader);
+			const { error } = answers[others.indexOf(member.address) + 1];
+			return new RaftNode(member, answers.find(isOwn) ?? { error }, leader);
 		});
 		nodes.sort((a, b) => Number(a.isStandby) - Number(b.isStandby));
 		this.servers = withLag([...nodes, ...(await this.findReplicas(nodes))]);
 		this.nodes = nodes;
 		this.status = first.status;
+		this.info = first.info;
 		return this.servers.filter(({ member }) => !member || hasConnected(member));
 	}
 
-	// query returns {info, status} or {error} for each host. status is absent for a server outside the group.
+	// query returns {info, status, error} for each host. status is null for a server outside the group.
 	async query(hosts) {
 		const commands = [['INFO'], ['RAFT', 'STATUS'], ['INFO', 'latencystats']];
 		const answers = hosts.length > 0 ? await this.ctx.runEach(commands, hosts) : [];
-		return answers.map((answer) => {
-			const [text, status, latencies] = [answer].flat();
-			if (text instanceof Error) {
-				return { error: text };
-			}
-			const info = parseInfo(text + (latencies instanceof Error ? '' : latencies));
-			return status instanceof Error ? { info, error: status } : { info, status: parseStatus(status) };
-		});
+		return answers.map(([text, status, latencies]) => ({
+			error: text.error ?? status.error,
+			info: text.error ? null : parseInfo(text.reply + (latencies.reply ?? '')),
+			status: text.error || status.error ? null : parseStatus(status.reply),
+		}));
 	}
 
 	async findReplicas(nodes) {
@@ -125,7 +124,7 @@ export class RaftGroup extends Group {
 			numbered(info ?? {}, 'slave').map(([, { ip, port }]) => ({ host: address(ip, port), masterHost: host })),
 		);
 		const answers = await this.query(links.map(({ host }) => host));
-		return links.map((link, i) => Object.assign(new Server(link.host, answers[i].info ?? null), link));
+		return links.map((link, i) => Object.assign(new Server(link.host, answers[i]), link));
 	}
 
 	get voters() {
@@ -227,5 +226,6 @@ export class RaftGroup extends Group {
 
 function parseStatus(reply) {
 	const status = objectOf(reply);
-	return { ...status, members: status.members.map(objectOf) };
+	status.members = status.members.map(objectOf);
+	return status;
 }

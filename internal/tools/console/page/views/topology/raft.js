@@ -1,10 +1,11 @@
 // The topology view of a Raft group, with leadership transfer and membership changes.
 
 import { button, bytes, count, dialog, duration, field, h, micros, numberColumn, plural, table } from '../../ui.js';
-import { health, isStandbySiteBehind } from '../health.js';
+import { isStandbySiteBehind } from '../health.js';
+import { Deployment } from './deployment.js';
 import { diagramCard } from './diagram.js';
 import { OperationCard } from './operation.js';
-import { RaftGroup, tolerance } from './raft-group.js';
+import { tolerance } from './raft-group.js';
 import { selectWithPlan, serverSelect, steps } from './replication.js';
 
 const period = 1000; // milliseconds between refreshes
@@ -17,9 +18,9 @@ export function mountRaft(el, ctx) {
 		el.append(h('p.empty', `This view requires RAFT STATUS, which ${ctx.app.session.user} may not run.`));
 		return;
 	}
-	const group = new RaftGroup(ctx);
+	const deployment = new Deployment(ctx);
+	const group = /** @type {import('./raft-group.js').RaftGroup} */ (deployment.group);
 	const changes = new Changes(ctx, group);
-	const healthList = health();
 	const figures = h('dl.figures');
 	const diagram = diagramCard(group);
 	const nodes = table([...columns, ...latencyColumns(group)], { label: 'Nodes' });
@@ -30,27 +31,22 @@ export function mountRaft(el, ctx) {
 	];
 	const showCards = (isShown) => cards.forEach((card) => (card.hidden = !isShown));
 	showCards(false);
-	el.append(changes.toolbar, changes.operation.el, healthList.el, ...cards);
+	el.append(changes.toolbar, changes.operation.el, deployment.el, ...cards);
 
 	ctx.every(period, async () => {
 		changes.operation.beforeRefresh();
 		try {
-			await group.refresh();
+			await deployment.refresh();
 		} catch (error) {
-			const text = error.status === 0 ? 'The console is not responding.' : 'The group is not responding.';
-			healthList.show([{ bad: true, text, advice: error.message }]);
-			showCards(false); // hide stale data
+			showCards(false);
 			changes.show(false);
-			return;
+			throw error;
 		}
-		if (!ctx.signal.aborted) {
-			showCards(true);
-			healthList.show(group.problems());
-			figures.replaceChildren(...summary(group));
-			diagram.show();
-			nodes.show(group.nodes);
-			changes.show(group.isLed);
-		}
+		showCards(true);
+		figures.replaceChildren(...summary(group));
+		diagram.show();
+		nodes.show(group.nodes);
+		changes.show(group.isLed);
 	});
 }
 
@@ -166,7 +162,8 @@ class Changes {
 		});
 		const title = `Transferring the leadership to ${chosen?.to}`;
 		if (chosen && (await this.run(title, 'TRANSFER', chosen.to))) {
-			this.operation.end(title, `Done: ${chosen.to} is the leader.`);
+			const leads = () => this.group.isLed && this.group.status.leader === chosen.to;
+			this.operation.watch(() => this.operation.endWithNew(title, 'leader', chosen.to, leads));
 		}
 	}
 

@@ -53,11 +53,15 @@ export async function failOver(ctx, group, operation) {
 	if (!chosen) {
 		return;
 	}
-	await ctx.try(async () => {
-		await ctx.forNode(master.host).run('FAILOVER', 'TO', ...split(chosen.to), 'TIMEOUT', 10000);
-		operation.watch(failOverCheck(ctx, group, operation, master.host, chosen.to));
-	});
+	await ctx.forNode(master.host).run('FAILOVER', 'TO', ...split(chosen.to), 'TIMEOUT', 10000);
+	operation.watch(failOverCheck(ctx, group, operation, master.host, chosen.to));
 }
+
+export const isPromoted = (group, host) => group.find(host)?.info?.role === 'master';
+
+// endFailover shows that host has become the master.
+export const endFailover = (operation, title, group, host) =>
+	operation.endWithNew(title, 'master', host, () => isPromoted(group, host));
 
 const states = {
 	'waiting-for-sync': 'Writes are paused until the replica has caught up.',
@@ -67,19 +71,14 @@ const states = {
 /** @param {Context} ctx */
 function failOverCheck(ctx, group, operation, from, to) {
 	const title = `${to} takes over from ${from}`;
-	const abort = () => ctx.try(() => ctx.runAll([['FAILOVER', 'ABORT']], { node: from }));
+	const abort = () => ctx.forNode(from).run('FAILOVER', 'ABORT');
 	return () => {
 		const old = group.find(from)?.info;
-		if (group.find(to)?.info?.role === 'master' && old?.role === 'slave') {
-			return operation.end(title, `Done: ${to} is the master.`);
+		if (isPromoted(group, to) && old?.role !== 'master') {
+			return endFailover(operation, title, group, to);
 		}
 		if (!old) {
-			return operation.end(
-				title,
-				group.find(to)?.info?.role === 'master'
-					? `Done: ${to} is the master. ${from} is not responding.`
-					: `${from} stopped responding. Promote ${to} with “Change master”.`,
-			);
+			return operation.end(title, `${from} stopped responding. Promote ${to} with “Change master”.`);
 		}
 		const state = old.master_failover_state;
 		if (state === 'no-failover' && old.role === 'master') {
@@ -122,11 +121,8 @@ export async function changeMaster(ctx, group, operation) {
 		return;
 	}
 	const to = chosen.master === 'other' ? chosen.other : chosen.master;
-	await ctx.try(async () => {
-		const args = to === 'none' ? ['NO', 'ONE'] : split(to);
-		await ctx.forNode(chosen.server).run('REPLICAOF', ...args);
-		operation.watch(syncCheck(group, operation, chosen.server, to === 'none' ? '' : address(...split(to))));
-	});
+	await ctx.forNode(chosen.server).run('REPLICAOF', ...(to === 'none' ? ['NO', 'ONE'] : split(to)));
+	operation.watch(syncCheck(group, operation, chosen.server, to === 'none' ? '' : address(...split(to))));
 }
 
 // mastersFor returns the options for a server's new master: none, any server that is not one of its direct or indirect

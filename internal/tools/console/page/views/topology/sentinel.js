@@ -1,10 +1,9 @@
 // The state of the Sentinels and their view of the master.
 
 import { objectOf } from '../../api.js';
-import { checkReplies } from '../../checked-write.js';
 import { dialog, h, table } from '../../ui.js';
 import { address } from './group.js';
-import { steps } from './replication.js';
+import { endFailover, steps } from './replication.js';
 
 // Sentinels queries every Sentinel, because their views may differ.
 export class Sentinels {
@@ -102,46 +101,44 @@ export class Sentinels {
 			return;
 		}
 		const { host, address: old } = this.first;
-		await this.ctx.try(async () => {
-			const command = ['SENTINEL', 'FAILOVER', this.master];
-			const run = async (...more) => (await this.ctx.runAll([[...command, ...more]], { node: host }))[0];
-			let reply = await run('COORDINATED');
-			if (reply instanceof Error && /unknown|wrong number|syntax|not support/i.test(reply.message)) {
-				reply = await run(); // this Sentinel does not support COORDINATED
-			}
-			checkReplies([reply]);
-			const title = `A replica takes over from ${old}`;
-			// The Sentinels name the master. Only the one that runs the failover knows that it has failed.
-			operation.watch(() => {
-				const own = this.all.find((one) => one.host === host && one.flags);
-				const sentinel = own ?? this.first;
-				if (sentinel && !sentinel.flags.includes('failover_in_progress')) {
-					if (sentinel.address !== old) {
-						return operation.end(title, `Done: ${sentinel.address} is the master.`);
-					}
-					if (own && !group.find(old)?.masterHost) {
-						return operation.end(title, `${old} is still the master: no replica was promoted in time.`);
-					}
+		const run = (...more) => this.ctx.forNode(host).run('SENTINEL', 'FAILOVER', this.master, ...more);
+		const lacksOption = ({ message }) => /unknown|wrong number|syntax|not support/i.test(message);
+		await run('COORDINATED').catch((error) => (lacksOption(error) ? run() : Promise.reject(error)));
+		const title = `A replica takes over from ${old}`;
+		// The Sentinels name the master. Only the one that runs the failover knows that it has failed.
+		operation.watch(() => {
+			const own = this.all.find((one) => one.host === host && one.flags);
+			const sentinel = own ?? this.first;
+			if (sentinel && !sentinel.flags.includes('failover_in_progress')) {
+				if (sentinel.address !== old) {
+					return endFailover(operation, title, group, sentinel.address);
 				}
-				operation.show({ stage: 'fail over', title, text: 'Failover in progress.' });
-				return false;
-			});
+				if (own && !group.find(old)?.masterHost) {
+					return operation.end(title, `${old} is still the master: no replica was promoted in time.`);
+				}
+			}
+			operation.show({ stage: 'fail over', title, text: 'Failover in progress.' });
+			return false;
 		});
 	}
 }
 
-function parseReplies(host, replies) {
-	if (replies instanceof Error || replies[0] instanceof Error) {
-		return { host, error: replies instanceof Error ? replies : replies[0] };
+/**
+ * @param {string} host
+ * @param {Outcome[]} outcomes
+ */
+function parseReplies(host, [own, others, quorum]) {
+	if (own.error || others.error) {
+		return { host, error: own.error ?? others.error };
 	}
-	const master = objectOf(replies[0]);
+	const master = objectOf(own.reply);
 	return {
 		host,
 		quorum: Number(master.quorum),
 		flags: master.flags.split(','),
 		address: address(master.ip, master.port),
-		quorumError: replies[2] instanceof Error ? replies[2].message : '',
-		others: replies[1].map((other) => {
+		quorumError: quorum.error?.message,
+		others: others.reply.map((other) => {
 			const { ip, port, runid, flags } = objectOf(other);
 			return { id: runid, host: address(ip, port), error: flags.includes('s_down') };
 		}),

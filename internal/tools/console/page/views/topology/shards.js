@@ -1,10 +1,8 @@
 // The shards of a durable cluster, which are Raft groups: their discovery, health checks and table.
 
 import { count, h, plural } from '../../ui.js';
+import { valueCell } from '../values/viewer.js';
 import { Group } from './group.js';
-
-// newGroup returns the Group for the session's server.
-export const newGroup = (ctx) => (ctx.app.session.durableCluster ? new DurableCluster(ctx) : new Group(ctx));
 
 // DurableCluster gives each server the name of its shard, and lists the shards:
 //
@@ -12,7 +10,7 @@ export const newGroup = (ctx) => (ctx.app.session.durableCluster ? new DurableCl
 //	leader   undefined if the console reaches none
 //	info     INFO of the leader, or else of another node; null if no node responds
 //	problem  from RAFT STATUS of the same node
-class DurableCluster extends Group {
+export class DurableCluster extends Group {
 	isDurable = true;
 	shards = [];
 	shardNames = new Map(); // by host; remembered, because a node that is down does not tell it
@@ -39,22 +37,28 @@ class DurableCluster extends Group {
 		const { host, info } = leader ?? nodes.find(({ info }) => info) ?? nodes[0];
 		let problem = '';
 		if (info && this.ctx.may('RAFT STATUS')) {
-			const [replies] = await this.ctx.runEach([['RAFT', 'STATUS']], [host]);
-			problem = replies[0] instanceof Map ? replies[0].get('problem') : '';
+			const [[{ reply }]] = await this.ctx.runEach([['RAFT', 'STATUS']], [host]);
+			problem = reply?.get('problem') ?? '';
 		}
 		return { name, nodes, leader, info, problem };
 	}
 
-	// problems returns [{bad, text, advice}], with those that make slots unavailable first.
+	// problems returns [{bad, text, advice}].
 	problems() {
-		return this.shards.flatMap(shardProblems).sort((a, b) => Number(b.bad) - Number(a.bad));
+		return this.shards.flatMap(shardProblems);
 	}
 }
 
+// isUnknown reports whether a shard may have a leader that the console may not connect to.
+const isUnknown = (nodes) => nodes.some(({ info, isDown }) => !info && !isDown);
+
 function shardProblems({ name, nodes, leader, info, problem }) {
-	const silent = nodes.filter(({ info }) => !info).map(({ name }) => name);
+	const silent = nodes.filter(({ isDown }) => isDown).map(({ name }) => name);
 	const restart = silent.length > 0 ? `Restart ${silent.join(', ')}, or check the network.` : '';
 	const reported = problem && problem[0].toUpperCase() + problem.slice(1) + '.';
+	if (!leader && isUnknown(nodes)) {
+		return [];
+	}
 	if (!leader) {
 		const text = `Shard ${name} ${info ? 'has no leader that responds' : 'is not responding'}.`;
 		return [{ bad: true, text, advice: `${reported} ${restart}` }];
@@ -73,11 +77,19 @@ export function describeNode({ shard, info, keys }) {
 	return `${shard} · ${role}`;
 }
 
+// rangesCell renders slots, [[first, last], ...].
+export const rangesCell = (slots) => valueCell(slots.map((range) => [...new Set(range)].join('–')).join(', '));
+
 export const shardColumns = [
 	{ title: 'Shard', cell: ({ name }) => name },
-	{ title: 'State', cell: ({ leader, info }) => (leader ? info.raft_shard_state : h('span.bad', 'down')) },
+	{
+		title: 'State',
+		cell: ({ leader, nodes }) =>
+			leader?.info.raft_shard_state ?? (isUnknown(nodes) ? 'unknown' : h('span.bad', 'down')),
+	},
 	{ title: 'Leader', cell: ({ leader }) => leader?.name ?? 'none' },
 	{ title: 'Nodes', cell: ({ nodes }) => `${nodes.filter(({ info }) => info).length} of ${nodes.length}` },
 	{ title: 'Slots', number: true, cell: ({ info, nodes }) => count(info?.raft_slots ?? nodes[0].slotCount) },
 	{ title: 'Keys', number: true, cell: ({ leader }) => (leader ? count(leader.keys) : '') },
+	{ title: 'Slot ranges', cell: ({ nodes }) => rangesCell(nodes.flatMap(({ slots }) => slots)) },
 ];

@@ -19,8 +19,8 @@ export default {
 		args: ({ index, value }) => [index, value],
 	},
 
-	async mount(el, ctx, key, reload) {
-		const { add, write, replace } = writers(ctx, key, reload);
+	mount(el, ctx, key) {
+		const { add, extend, replace } = writers(ctx, key);
 
 		async function edit([index, preview]) {
 			const value = await fullValue(preview, maxEditableBytes);
@@ -32,14 +32,14 @@ export default {
 			const fields = { index: ['Index (empty to append after the last insertion)', '', {}], value: ['Value'] };
 			return promptValues('New value', fields, ({ index, value }) =>
 				index === ''
-					? write(['ARINSERT', key, value])
+					? extend(['ARINSERT', key, value])
 					: add('index', ['ARGET', key, index], ['ARSET', key, index, value]),
 			);
 		}
 
 		async function remove([index, value]) {
 			if (await confirmDelete(`Delete the value at ${index}?`, value)) {
-				await replace(['ARGET', key, index], value, [['ARDEL', key, index]], 'The value was already deleted.');
+				await replace(['ARGET', key, index], value, [['ARDEL', key, index]]);
 			}
 		}
 
@@ -54,7 +54,7 @@ export default {
 		});
 		const total = () => ctx.run('ARCOUNT', key);
 		el.append(list.el);
-		await list.show(async (from) => {
+		list.show(async (from) => {
 			const command = ['ARSCAN', key, from ?? 0, highest, 'LIMIT', pageSize];
 			const rows = pairs(await readPreview(ctx, command, (i, all) => ['ARGET', key, all[i - 1]]));
 			return [rows, rows.length < pageSize ? null : BigInt(rows.at(-1)[0]) + 1n];

@@ -1,16 +1,18 @@
 // Shared parts of the collection editors: a paged table, its cells and buttons, and writes.
 
 import { Truncated, displayName } from '../../api.js';
-import { checkedWrite, checkReplies } from '../../checked-write.js';
-import { EscapeSwitch, printable } from '../../escapes.js';
-import { button, bytes, count, form, h, plural, pluralize, table } from '../../ui.js';
+import { checkedWrite, checkEffect } from '../../checked-write.js';
+import { EscapeSwitch } from '../../escapes.js';
+import { refreshNow } from '../../refresh.js';
+import { button, count, form, h, plural, pluralize, table } from '../../ui.js';
 import { glob } from '../keys/scan.js';
 import { forPreview, fullValue } from './preview.js';
 import { confirmDelete } from './prompt.js';
-import { openButton } from './viewer.js';
+import { valueCell } from './viewer.js';
 
 export const pageSize = 200; // elements per request
-const maxCellChars = 2000; // characters of an element shown in the table
+const searchSize = 1000; // elements that one request searches for a pattern
+const maxPolledRequests = 2;
 export const maxEditableBytes = 1 << 20; // size limit in bytes for editing an element
 export const refreshInterval = 3000; // in milliseconds
 
@@ -18,8 +20,8 @@ export const refreshInterval = 3000; // in milliseconds
 // returns a row's actions. id(row) identifies a row, because scans may return duplicates.
 //
 // show(read, total) starts loading. read(cursor) gets null for the first page and returns [rows, next cursor], with a
-// null cursor after the last page. total() returns the number of elements. If live is set, the table refreshes itself
-// while it shows only the first page.
+// null cursor after the last page. total() returns the number of elements. The table is read again after a write and,
+// if live is set, periodically while that is cheap.
 /**
  * @param {Context} ctx
  * @param {{noun: string, columns: Column[], buttons?(row), id?(row), tools?: unknown, live?: boolean}} options
@@ -28,65 +30,61 @@ export function pagedTable(ctx, { noun, columns, buttons, id = firstCell, tools,
 	const end = buttons ? [{ title: '', cell: (row) => h('div.actions', buttons(row)) }] : [];
 	const list = table([...columns, ...end], { label: pluralize(noun) });
 	const state = h('span.muted', { role: 'status' });
-	const more = button('Load more', () => ctx.try(loadNext));
-	let current = null; // {read, rows, next, total, pages, pending}
+	const more = button('Load more', () => (wanted++, refreshNow()), { hidden: true });
+	let wanted = 1; // pages
+	let reading = ctx.child();
 
-	// loadNext loads the next page. It waits for a pending load, which would otherwise read the same page.
-	function loadNext() {
-		const load = current;
-		const before = load.pending;
-		load.pages++;
-		load.pending = (async () => {
-			await before?.catch(() => {}); // the caller of that load has shown the error
-			if (load.next !== null || load.rows.size === 0) {
-				await readPage(load);
-			}
-		})();
-		return load.pending;
-	}
-
-	async function readPage(load) {
-		const enough = load.rows.size + pageSize / 2;
-		const total = await load.total?.();
+	// readPages reads from where load has stopped, until it has the wanted pages.
+	async function readPages(load, read, signal) {
 		do {
-			const [rows, next] = await load.read(load.next);
-			rows.forEach((row) => load.rows.set(id(row), row));
-			load.next = next;
-		} while (load === current && load.next !== null && load.rows.size < enough);
-		if (load !== current) {
-			return;
-		}
-		list.show([...load.rows.values()]);
-		const { size } = load.rows;
-		more.hidden = load.next === null;
-		state.textContent =
-			more.hidden || total === undefined
-				? plural(size, noun) + (more.hidden ? '' : ' so far')
-				: `${count(size)} of ${plural(total, noun)}`;
-		state.append(live && !isCheap() ? ' (not updated automatically)' : '');
+			const enough = load.rows.size + pageSize / 2;
+			do {
+				const [rows, next] = await read(load.next);
+				signal.throwIfAborted();
+				rows.forEach((row) => load.rows.set(id(row), row));
+				load.next = next;
+				load.requests++;
+				if (list.el.hidden) {
+					state.textContent = `Searching: ${plural(load.rows.size, noun)} after ${plural(load.requests, 'step')} …`;
+				}
+			} while (load.next !== null && load.rows.size < enough);
+		} while (++load.pages < wanted && load.next !== null);
 	}
 
-	// Several pages and long elements are too expensive to poll.
-	const isCheap = () =>
-		current.pages === 1 && ![...current.rows.values()].flat(Infinity).some((part) => part instanceof Truncated);
-	ctx.every(refreshInterval, () => live && current && isCheap() && show(current.read, current.total));
+	function show(read, total) {
+		reading.cancel();
+		const { signal } = (reading = ctx.child());
+		[wanted, list.el.hidden, more.hidden, state.textContent] = [1, true, true, ''];
+		let load = null;
+		let period = Infinity;
+		reading.every(
+			() => period,
+			async () => {
+				if (!load?.next || load.pages >= wanted) {
+					load = { rows: new Map(), next: null, pages: 0, requests: 0 };
+				}
+				const all = await total?.();
+				await readPages(load, read, signal);
+				const rows = [...load.rows.values()];
+				const isLong = rows.flat(Infinity).some((part) => part instanceof Truncated);
+				period =
+					live && wanted === 1 && load.requests <= maxPolledRequests && !isLong ? refreshInterval : Infinity;
+				list.show(rows);
+				[list.el.hidden, more.hidden] = [false, load.next === null];
+				state.textContent =
+					more.hidden || all === undefined
+						? plural(rows.length, noun) + (more.hidden ? '' : ' so far')
+						: `${count(rows.length)} of ${plural(all, noun)}`;
+				state.append(live && period === Infinity ? ' (not updated automatically)' : '');
+			},
+		);
+	}
 
-	const el = h('div.elements', list.el, h('div.actions', state, more, tools));
-	const show = (read, total) => {
-		current = { read, total, rows: new Map(), next: null, pages: 0 };
-		return loadNext();
-	};
-	return { el, show };
+	return { el: h('div.elements', list.el, h('div.actions', state, more, tools)), show };
 }
 
 // Truncated strings are compared by identity, because equal prefixes do not imply equal strings.
 const firstCell = ([first]) => (first instanceof Truncated ? first : displayName(first));
-
-// valueCell renders a string for a table cell.
-export function valueCell(value) {
-	const total = value instanceof Truncated && h('span.muted', `${bytes(value.length)} in total `);
-	return [h('span.long', printable(value ?? '', maxCellChars)), total, openButton(value ?? '')];
-}
 
 // valueColumn is the column for the string at index i of each row.
 export const valueColumn = (title, i) => ({ title, cell: (row) => valueCell(row[i]), sortBy: (row) => String(row[i]) });
@@ -95,31 +93,29 @@ export const valueColumn = (title, i) => ({ title, cell: (row) => valueCell(row[
 /** @param {Context} ctx */
 export const keyButton = (ctx, key) => button(displayName(key), () => ctx.go('keys', key), { class: 'plain key' });
 
-// tool returns a button if the user may run command. Its action uses the view's context, because the panel may be
-// reloaded while a dialog is open.
+// tool returns a button if the user may run command.
 /** @param {Context} ctx */
-export const tool = (ctx, command, text, action, tag = 'button', attributes = {}) =>
-	ctx.may(command) && h(tag, { type: 'button', onclick: () => ctx.view.try(action), ...attributes }, text);
+export const tool = (ctx, command, text, action, attributes = {}) =>
+	ctx.may(command) && button(text, action, attributes);
 
 // rowButton is the tool for a row. rowName identifies the row for screen readers.
 export const rowButton = (ctx, command, text, rowName, action) =>
-	tool(ctx, command, text, action, 'button.plain', { 'aria-label': `${text} ${displayName(rowName).slice(0, 100)}` });
+	tool(ctx, command, text, action, { class: 'plain', 'aria-label': `${text} ${displayName(rowName).slice(0, 100)}` });
 
-// writers returns functions that write to a key and reload it. They throw errors, and the refusal of checkReplies.
-export function writers({ view }, key, reload) {
-	async function write(command, refusal) {
-		checkReplies(await view.runAll([command]), refusal);
-		reload();
-	}
+// writers returns functions that write to a key. They throw errors, and the refusal of checkEffect. They use the view's
+// context, because the panel may be replaced while a dialog is open.
+/** @param {Context} ctx */
+export function writers({ view, type }, key) {
+	// write runs a command that cannot create the key.
+	const write = async (command, refusal) => checkEffect([await view.run(...command)], refusal);
 
-	// replace runs commands if readCommand still returns reply, and returns the result of checkedWrite.
-	async function replace(readCommand, reply, commands, refusal) {
+	// extend runs a command that would create the key, only if that still exists.
+	const extend = (command, refusal) => checkedWrite(view, { key, type, refusal }, command);
+
+	// replace runs commands if readCommand still returns reply. options and the result are those of checkedWrite.
+	function replace(readCommand, reply, commands, options = {}) {
 		const ctx = reply instanceof Truncated ? forPreview(view) : view;
-		const result = await checkedWrite(ctx, { key, seen: [[readCommand, reply]], refusal }, ...commands);
-		if (result) {
-			reload();
-		}
-		return result;
+		return checkedWrite(ctx, { key, type, seen: [[readCommand, reply]], ...options }, ...commands);
 	}
 
 	// add runs command, which would overwrite an element, only if readCommand finds none.
@@ -130,21 +126,32 @@ export function writers({ view }, key, reload) {
 		return replace(readCommand, null, [command]);
 	}
 
-	// remove deletes an element with a command such as SREM, once the user has confirmed that.
+	// remove deletes an element with a command such as SREM, if the user confirms that, and reports whether it did.
 	async function remove(noun, command, preview) {
 		const element = await fullValue(preview);
-		if (await confirmDelete(`Delete this ${noun}?`, element)) {
+		const isMeant = await confirmDelete(`Delete this ${noun}?`, element);
+		if (isMeant) {
 			await write([command, key, element], `The ${noun} was already deleted.`);
 		}
+		return Boolean(isMeant);
 	}
 
-	return { write, replace, add, remove };
+	return { write, extend, replace, add, remove };
 }
 
-// filter returns a search form for elements. changed is called with a glob pattern.
-export function filter(label, changed) {
+// scanFilter shows the elements of a hash or a set in list, and returns a form that searches them. total is as for
+// list.show, and read(cursor, options) returns [next cursor, rows].
+export function scanFilter(label, list, read, total) {
 	const escapes = new EscapeSwitch();
 	const input = escapes.add(h('input', { type: 'search', placeholder: label, 'aria-label': label }));
-	const submit = () => changed(escapes.parse(glob(input.value)));
-	return form('form.filter', submit, { autocomplete: 'off' }, input, h('button', 'Find'), escapes.el);
+	const show = () => {
+		const options = ['MATCH', glob(escapes.read(input)), 'COUNT', input.value ? searchSize : pageSize];
+		const readStep = async (cursor) => {
+			const [next, rows] = await read(cursor ?? '0', options);
+			return [rows, next === '0' ? null : next];
+		};
+		list.show(readStep, input.value ? undefined : total);
+	};
+	show();
+	return form('form.filter', show, { autocomplete: 'off' }, input, h('button', 'Find'), escapes.el);
 }

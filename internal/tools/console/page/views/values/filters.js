@@ -5,6 +5,7 @@ import { numberField } from './prompt.js';
 import { percent, readInfo, showSummary } from './summary.js';
 
 const capacity = numberField('Capacity', 10000);
+const insert = (item) => ['NOCREATE', 'ITEMS', item];
 const describeTest = (found, item) => `${item} is ${found ? 'probably' : 'not'} in the filter.`;
 
 // fillLevel renders how much of a filter's capacity is in use.
@@ -34,7 +35,7 @@ export const bloom = {
 	type: 'MBbloom--',
 	title: 'Bloom filter',
 	read: 'BF.INFO',
-	uses: ['BF.DEBUG', 'BF.EXISTS', 'BF.ADD'],
+	uses: ['BF.DEBUG', 'BF.EXISTS', 'BF.INSERT'],
 	create: {
 		command: 'BF.RESERVE',
 		fields: { rate: numberField('Error rate (0.01 is 1%)', 0.01), capacity },
@@ -44,7 +45,12 @@ export const bloom = {
 		showSummary(el, ctx, key, {
 			actions: [
 				['BF.EXISTS', 'Test', describeTest],
-				['BF.ADD', 'Add', (added, item) => `${item} was ${added ? 'added' : 'probably added before'}.`],
+				[
+					'BF.INSERT',
+					'Add',
+					(added, item) => `${item} was ${added ? 'added' : 'probably added before'}.`,
+					insert,
+				],
 			],
 			async render() {
 				const info = await readInfo(ctx, 'BF.INFO', key);
@@ -82,14 +88,14 @@ export const cuckoo = {
 	type: 'MBbloomCF',
 	title: 'cuckoo filter',
 	read: 'CF.INFO',
-	uses: ['CF.EXISTS', 'CF.ADD', 'CF.DEL'],
+	uses: ['CF.EXISTS', 'CF.INSERT', 'CF.DEL'],
 	create: { command: 'CF.RESERVE', fields: { capacity } },
 
 	mount: (el, ctx, key) =>
 		showSummary(el, ctx, key, {
 			actions: [
 				['CF.EXISTS', 'Test', describeTest],
-				['CF.ADD', 'Add', (_, item) => `${item} was added.`],
+				['CF.INSERT', 'Add', (added, item) => `${item} ${added > 0 ? 'was added' : 'does not fit'}.`, insert],
 				['CF.DEL', 'Remove', (found, item) => `${item} was ${found ? 'removed' : 'not found'}.`],
 			],
 			render: async () => cuckooFacts(await readInfo(ctx, 'CF.INFO', key)),

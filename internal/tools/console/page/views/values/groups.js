@@ -1,28 +1,29 @@
 // A stream's consumer groups, their consumers and their pending entries.
 
 import { displayName, objectOf } from '../../api.js';
-import { refreshNow } from '../../refresh.js';
 import { count, duration, h, plainButton, plural, table } from '../../ui.js';
 import { pagedTable, pageSize, refreshInterval, rowButton, tool, writers } from './elements.js';
+import { readPreviews } from './preview.js';
 import { confirmDelete, promptValues } from './prompt.js';
+import { entryCell } from './viewer.js';
 
 let chosenID = ''; // identifies the stream and the group that the user opened last, so that a reload keeps it open
 
 // showGroups renders the groups of a stream into el, with the details of the selected group below.
 /** @param {Context} ctx */
 export function showGroups(el, ctx, key) {
-	const { write } = writers(ctx, key, refreshNow);
+	const { write } = writers(ctx, key);
 	const idOf = (name) => [key, name].map(displayName).join('\n');
 	const details = h('section');
-	let shown = { id: '', controller: new AbortController() };
+	let shown = { id: '', ctx: ctx.child() };
 
 	// open shows the details of a group, or of none if name is undefined.
 	function open(name) {
 		const id = name === undefined ? '' : idOf(name);
 		if (id !== shown.id) {
-			shown.controller.abort();
-			shown = { id: (chosenID = id), controller: new AbortController() };
-			details.replaceChildren(...(id ? groupDetails(ctx.withSignal(shown.controller.signal), key, name) : []));
+			shown.ctx.cancel();
+			shown = { id: (chosenID = id), ctx: ctx.child() };
+			details.replaceChildren(...(id ? groupDetails(shown.ctx, key, name) : []));
 		}
 	}
 
@@ -61,12 +62,7 @@ export function showGroups(el, ctx, key) {
 
 /** @param {Context} ctx */
 function groupDetails(ctx, key, group) {
-	const showPending = () =>
-		pending.show(async (after) => {
-			const rows = await ctx.run('XPENDING', key, group, after ?? '-', '+', pageSize);
-			return [rows, rows.length < pageSize ? null : '(' + rows.at(-1)[0]];
-		});
-	const { write } = writers(ctx, key, () => ctx.try(showPending).then(refreshNow));
+	const { write } = writers(ctx, key);
 	const gone = 'The message is no longer pending.';
 
 	function claim([id]) {
@@ -93,7 +89,10 @@ function groupDetails(ctx, key, group) {
 	const pending = pagedTable(ctx, {
 		noun: 'message',
 		columns: [
-			{ title: 'Pending message', cell: ([id]) => h('code', id) },
+			{
+				title: 'Pending message',
+				cell: ([id, , , , entry]) => [h('code', id), entry ? entryCell(entry[1]) : h('p.muted', 'deleted')],
+			},
 			{ title: 'Consumer', cell: ([, owner]) => displayName(owner), sortBy: ([, owner]) => String(owner) },
 			{ title: 'Idle', number: true, cell: ([, , idle]) => duration(idle / 1000), sortBy: ([, , idle]) => idle },
 			{ title: 'Delivered', number: true, cell: ([, , , times]) => count(times) + ' ×', sortBy: (row) => row[3] },
@@ -103,7 +102,12 @@ function groupDetails(ctx, key, group) {
 			rowButton(ctx, 'XCLAIM', 'Reassign', row[0], () => claim(row)),
 		],
 	});
-	ctx.try(showPending);
+	pending.show(async (after) => {
+		const rows = await ctx.run('XPENDING', key, group, after ?? '-', '+', pageSize);
+		const commands = rows.map(([id]) => ['XRANGE', key, id, id]);
+		(await readPreviews(ctx, commands)).forEach(([entry], i) => rows[i].push(entry));
+		return [rows, rows.length < pageSize ? null : '(' + rows.at(-1)[0]];
+	});
 	ctx.every(refreshInterval, async () =>
 		consumers.show((await ctx.run('XINFO', 'CONSUMERS', key, group)).map(objectOf)),
 	);

@@ -2,7 +2,7 @@
 
 import { Truncated, displayName, pairs } from '../../api.js';
 import { duration, h } from '../../ui.js';
-import { filter, maxEditableBytes, pagedTable, pageSize, rowButton, tool, valueColumn, writers } from './elements.js';
+import { maxEditableBytes, pagedTable, rowButton, scanFilter, tool, valueColumn, writers } from './elements.js';
 import { fullValue, readPreview } from './preview.js';
 import { confirmDelete, promptTTL, promptValues } from './prompt.js';
 
@@ -15,8 +15,8 @@ export default {
 	uses: ['HSET', 'HSETEX', 'HDEL', 'HPTTL', 'HEXPIRE', 'HPERSIST'],
 	create: { command: 'HSET', fields: newField },
 
-	async mount(el, ctx, key, reload) {
-		const { add, replace } = writers(ctx, key, reload);
+	mount(el, ctx, key) {
+		const { add, replace } = writers(ctx, key);
 		const onField = (name, command, ...args) => [command, key, ...args, 'FIELDS', 1, name];
 
 		async function edit([namePreview, preview]) {
@@ -25,8 +25,8 @@ export default {
 				if (ctx.may('HSETEX')) {
 					return replace(['HGET', key, name], value, [[...onField(name, 'HSETEX', 'KEEPTTL'), to.value]]);
 				}
-				const [deadlines] = await ctx.view.runAll([onField(name, 'HPEXPIRETIME')]); // HSET removes it
-				const keep = deadlines[0] > 0 ? [onField(name, 'HPEXPIREAT', deadlines[0])] : [];
+				const [deadlines] = await ctx.view.runOptional([onField(name, 'HPEXPIRETIME')]); // HSET removes it
+				const keep = deadlines?.[0] > 0 ? [onField(name, 'HPEXPIREAT', deadlines[0])] : [];
 				return replace(['HGET', key, name], value, [['HSET', key, name, to.value], ...keep]);
 			});
 		}
@@ -36,14 +36,16 @@ export default {
 			const [[ttl], at] = await ctx.view.runAll([onField(name, 'HPTTL'), onField(name, 'HPEXPIRETIME')]);
 			await promptTTL(`Time to live of ${displayName(name).slice(0, 100)}`, ttl, (seconds) => {
 				const command = seconds ? onField(name, 'HEXPIRE', seconds) : onField(name, 'HPERSIST');
-				return replace(onField(name, 'HPEXPIRETIME'), at, [command], 'The field no longer exists.');
+				return replace(onField(name, 'HPEXPIRETIME'), at, [command], {
+					refusal: 'The field no longer exists.',
+				});
 			});
 		}
 
 		async function remove([preview, value]) {
 			const name = await fullValue(preview);
 			if (await confirmDelete('Delete this field?', name)) {
-				await replace(['HGET', key, name], value, [['HDEL', key, name]], 'The field was already deleted.');
+				await replace(['HGET', key, name], value, [['HDEL', key, name]]);
 			}
 		}
 
@@ -69,23 +71,17 @@ export default {
 
 		// The flattened reply of HSCAN is the cursor, followed by names and values.
 		const readValue = (i, all) => i % 2 === 0 && !(all[i - 1] instanceof Truncated) && ['HGET', key, all[i - 1]];
-		const scan = (pattern) => async (cursor) => {
-			const command = ['HSCAN', key, cursor ?? '0', 'MATCH', pattern, 'COUNT', pageSize];
-			const [next, found] = await readPreview(ctx, command, readValue);
+		const scan = async (cursor, options) => {
+			const [next, found] = await readPreview(ctx, ['HSCAN', key, cursor, ...options], readValue);
 			const rows = pairs(found);
 			const named = rows.filter(([name]) => !(name instanceof Truncated));
 			if (ctx.may('HPTTL') && named.length > 0) {
-				const [ttls] = await ctx.runAll([
-					['HPTTL', key, 'FIELDS', named.length, ...named.map(([name]) => name)],
-				]);
+				const ttls = await ctx.run('HPTTL', key, 'FIELDS', named.length, ...named.map(([name]) => name));
 				named.forEach((row, i) => row.push(ttls[i]));
 			}
-			return [rows, next === '0' ? null : next];
+			return [next, rows];
 		};
-		el.append(
-			filter('Find fields', (pattern) => ctx.try(() => list.show(scan(pattern)))),
-			list.el,
-		);
-		await list.show(scan('*'), () => ctx.run('HLEN', key));
+		const total = () => ctx.run('HLEN', key);
+		el.append(scanFilter('Find fields', list, scan, total), list.el);
 	},
 };

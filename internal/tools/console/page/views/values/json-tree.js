@@ -7,7 +7,7 @@ const maxChildren = 100; // children rendered before "Show more"
 
 // parseJSON returns the object or array in text, or null if text is anything else.
 export function parseJSON(text) {
-	if (!/^\s*[[{]/.test(text)) {
+	if (typeof text !== 'string' || !/^\s*[[{]/.test(text)) {
 		return null;
 	}
 	try {
@@ -53,9 +53,13 @@ export function formatJSON(text) {
 	});
 }
 
-// locate parses valid JSON into nodes, {name, start, end, children}, that know their place in the text.
+// quoteName quotes a name for a JSONPath, which has no escapes for control characters.
+export const quoteName = (name) => `"${name.replace(/["\\]/g, '\\$&')}"`;
+
+// locate parses valid JSON into nodes, {name, path, start, end, children}, that know their JSONPath and their place
+// in the text.
 function locate(text) {
-	const open = [{ name: '', start: -1, end: -1, children: [] }];
+	const open = [{ name: '', path: '', start: -1, end: -1, children: [] }];
 	let name = null; // of the next value in an object
 	for (const { 0: token, index: start } of text.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s,:[\]{}]+/g)) {
 		const parent = open.at(-1);
@@ -65,7 +69,9 @@ function locate(text) {
 			name = JSON.parse(token);
 		} else {
 			const children = token === '[' || token === '{' ? [] : null;
-			const node = { name: name ?? String(parent.children.length), start, end: start + token.length, children };
+			const step = name ?? parent.children.length;
+			const path = parent.path ? `${parent.path}[${name === null ? step : quoteName(name)}]` : '$';
+			const node = { name: String(step), path, start, end: start + token.length, children };
 			parent.children.push(node);
 			open.push(...(children ? [node] : []));
 			name = null;
@@ -74,10 +80,27 @@ function locate(text) {
 	return { ...open[0].children[0], name: '' };
 }
 
+// replaceAt returns a JSON text in which the value at path, which must still be token, is replaced.
+export function replaceAt(text, { path, token }, value) {
+	let node = parseJSON(text) && locate(text);
+	while (node && node.path !== path) {
+		node = node.children?.findLast((child) => path.startsWith(child.path));
+	}
+	if (!node || text.slice(node.start, node.end) !== token) {
+		throw new Error('Another client has changed or deleted this value, so nothing was changed.');
+	}
+	return text.slice(0, node.start) + value + text.slice(node.end);
+}
+
+// newExpansion returns the state of a tree whose root is expanded: the number of rendered children by path.
+export const newExpansion = () => new Map([['$', maxChildren]]);
+
 // jsonTree renders a JSON text; children are rendered when their parent is expanded. If save is given, scalars are
-// editable. It is called, as by promptValues, with a copy of the text in which only the edited scalar differs.
-/** @param {false | ((text: string) => unknown)} [save] */
-export function jsonTree(text, save, { name, start, end, children } = locate(text), open = true) {
+// editable. It is called, as by promptValues, with the scalar's {path, token} and the new value. A later tree
+// with the same expanded looks the same.
+/** @param {false | ((scalar: {path: string, token: string}, value: string) => unknown)} [save] */
+export function jsonTree(text, save, expanded = newExpansion(), node = locate(text)) {
+	const { name, path, start, end, children } = node;
 	const label = name === '' ? null : h('span.name', name + ': ');
 	if (!children) {
 		const token = text.slice(start, end);
@@ -85,7 +108,7 @@ export function jsonTree(text, save, { name, start, end, children } = locate(tex
 		const onclick = () =>
 			promptValues(`Change ${name}`, { value: ['JSON value', token, {}] }, ({ value }) => {
 				JSON.parse(value.data ? '' : value); // it must be one value, in UTF-8
-				return value === token || (save && save(text.slice(0, start) + value + text.slice(end)));
+				return value === token || (save && save({ path, token }, value));
 			});
 		const edit = { type: 'button', 'aria-label': `Change ${name}: ${token}`, onclick };
 		return h('div.json', label, save ? h('button.plain.' + kind, edit, token) : h('span.' + kind, token));
@@ -93,13 +116,15 @@ export function jsonTree(text, save, { name, start, end, children } = locate(tex
 	const n = children.length;
 	const size = text[start] === '[' ? `[${plural(n, 'element')}]` : `{${plural(n, 'field')}}`;
 	const inner = h('div');
-	let rendered = 0;
-	const renderMore = () => {
-		more.remove();
-		const next = children.slice(rendered, (rendered += maxChildren));
-		inner.append(...next.map((child) => jsonTree(text, save, child, false)), rendered < n ? more : '');
+	const render = (limit) => {
+		expanded.set(path, limit);
+		const more = limit < n ? plainButton('Show more', () => render(limit + maxChildren)) : '';
+		inner.replaceChildren(...children.slice(0, limit).map((child) => jsonTree(text, save, expanded, child)), more);
 	};
-	const more = plainButton('Show more', renderMore);
-	const begin = ({ target }) => target.open && rendered === 0 && renderMore();
-	return h('details.json', { open, ontoggle: begin }, h('summary', label, h('span.muted', size)), inner);
+	const open = expanded.has(path);
+	if (open) {
+		render(expanded.get(path));
+	}
+	const ontoggle = ({ target }) => (target.open ? expanded.has(path) || render(maxChildren) : expanded.delete(path));
+	return h('details.json', { open, ontoggle }, h('summary', label, h('span.muted', size)), inner);
 }

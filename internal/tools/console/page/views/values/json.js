@@ -1,9 +1,11 @@
 // The editor for JSON documents.
 
-import { confirm, h, plural } from '../../ui.js';
-import { tool, writers } from './elements.js';
-import { jsonTree } from './json-tree.js';
+import { confirm, h, plural, redraw } from '../../ui.js';
+import { refreshInterval, tool, writers } from './elements.js';
+import { jsonTree, newExpansion } from './json-tree.js';
 import { promptValues } from './prompt.js';
+
+const polledChars = 256 * 1024; // per refreshInterval, so a larger document is read less often
 
 /** @type {ValueEditor} */
 export default {
@@ -13,31 +15,42 @@ export default {
 	uses: ['JSON.SET', 'JSON.DEL'],
 	create: { command: 'JSON.SET', fields: { value: ['JSON', '{}'] }, args: ({ value }) => ['$', value, 'NX'] },
 
-	async mount(el, ctx, key, reload) {
-		const { replace } = writers(ctx, key, reload);
-		const text = await ctx.run('JSON.GET', key);
-		const write = (command, path, ...value) =>
-			replace(['JSON.GET', key], text, [[command, key, path, ...value]], `No value at ${path}.`);
-		const change = (command, title, fields) =>
-			promptValues(title, fields, async (answer) => {
-				const [types] = await ctx.view.runAll([['JSON.TYPE', key, answer.path]]);
+	mount(el, ctx, key) {
+		const { replace } = writers(ctx, key);
+		const expanded = newExpansion();
+		let text = '';
+		const describe = ([now]) => (now === '[]' ? null : now.slice(1, -1));
+		const save = ({ path, token }, value) =>
+			replace(['JSON.GET', key, path], `[${token}]`, [['JSON.SET', key, path, value, 'XX']], {
+				describe,
+				refusal: `No value at ${path}.`,
+			});
+		const change = (command, title, fields, seen = text) =>
+			promptValues(title, fields, async ({ path, ...rest }) => {
+				const [types] = await ctx.view.runOptional([['JSON.TYPE', key, path]]);
 				const n = [types].flat(Infinity).length;
-				const what = `The path ${answer.path} matches ${plural(n, 'value')}. All of them will change.`;
+				const what = `The path ${path} matches ${plural(n, 'value')}. All of them will change.`;
 				const isMeant = n < 2 || (await confirm(title, what, 'Apply to all'));
-				return isMeant ? write(command, answer.path, ...Object.values(answer).slice(1)) : '';
+				const commands = [[command, key, path, ...Object.values(rest)]];
+				return isMeant ? replace(['JSON.GET', key], seen, commands, { refusal: `No value at ${path}.` }) : '';
 			});
 		const path = (value) => ['Path', value, { required: true }];
-		el.append(
-			jsonTree(text, ctx.may('JSON.SET') && ((edited) => write('JSON.SET', '$', edited))),
-			h(
-				'div.actions',
-				tool(ctx, 'JSON.DEL', 'Delete path', () =>
-					change('JSON.DEL', 'Delete the value at a path', { path: path('$.') }),
-				),
-				tool(ctx, 'JSON.SET', 'Set path', () =>
-					change('JSON.SET', 'Set the value at a path', { path: path('$'), value: ['JSON', text] }),
-				),
+		const tools = h(
+			'div.actions',
+			tool(ctx, 'JSON.DEL', 'Delete path', () =>
+				change('JSON.DEL', 'Delete the value at a path', { path: path('$.') }),
+			),
+			tool(ctx, 'JSON.SET', 'Set path', () =>
+				change('JSON.SET', 'Set the value at a path', { path: path('$'), value: ['JSON', text] }),
 			),
 		);
+		const update = async () => {
+			const now = await ctx.run('JSON.GET', key);
+			if (now !== null && now !== text) {
+				text = now;
+				redraw(el, jsonTree(text, ctx.may('JSON.SET') && save, expanded), tools);
+			}
+		};
+		ctx.every(() => refreshInterval * Math.max(1, text.length / polledChars), update);
 	},
 };

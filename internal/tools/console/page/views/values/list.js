@@ -1,6 +1,7 @@
 // The editor for lists.
 
 import { Truncated } from '../../api.js';
+import { keyIsGone } from '../../checked-write.js';
 import { column } from '../../ui.js';
 import { maxEditableBytes, pagedTable, pageSize, rowButton, tool, valueColumn, writers } from './elements.js';
 import { fullValue, readPreview } from './preview.js';
@@ -10,11 +11,11 @@ import { confirmDelete, promptValues } from './prompt.js';
 export default {
 	type: 'list',
 	read: 'LRANGE',
-	uses: ['LSET', 'LREM', 'LPUSH', 'RPUSH'],
+	uses: ['LSET', 'LREM', 'LPUSHX', 'RPUSHX'],
 	create: { command: 'RPUSH', fields: { value: ['First element'] }, args: ({ value }) => [value] },
 
-	async mount(el, ctx, key, reload) {
-		const { write, replace } = writers(ctx, key, reload);
+	mount(el, ctx, key) {
+		const { write, replace } = writers(ctx, key);
 
 		async function edit([index, preview]) {
 			const value = await fullValue(preview, maxEditableBytes);
@@ -40,7 +41,12 @@ export default {
 
 		const add = (command, text, title) =>
 			tool(ctx, command, text, () =>
-				promptValues(title, { value: ['Value'] }, ({ value }) => write([command, key, value]), 'Add'),
+				promptValues(
+					title,
+					{ value: ['Value'] },
+					({ value }) => write([command, key, value], keyIsGone),
+					'Add',
+				),
 			);
 		const list = pagedTable(ctx, {
 			noun: 'element',
@@ -50,13 +56,13 @@ export default {
 				rowButton(ctx, 'LREM', 'Delete', row[0], () => remove(row)),
 			],
 			tools: [
-				add('LPUSH', 'Add at the head', 'New first element'),
-				add('RPUSH', 'Add at the tail', 'New last element'),
+				add('LPUSHX', 'Add at the head', 'New first element'),
+				add('RPUSHX', 'Add at the tail', 'New last element'),
 			],
 		});
 		const total = () => ctx.run('LLEN', key);
 		el.append(list.el);
-		await list.show(async (from) => {
+		list.show(async (from) => {
 			const begin = from ?? 0;
 			const command = ['LRANGE', key, begin, begin + pageSize - 1];
 			const values = await readPreview(ctx, command, (i) => ['LINDEX', key, begin + i]);

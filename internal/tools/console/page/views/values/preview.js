@@ -9,27 +9,33 @@ const readers = new WeakMap(); // for each Truncated, a function that returns th
 /** @param {Context} ctx */
 export const forPreview = (ctx) => ctx.withTruncation(previewBytes);
 
-// readPreview returns the reply to command with truncated elements, which fullValue can complete. readOne(i, all) may
-// return a command that reads less than the whole page for element i of the flattened reply.
+// scalars returns the strings and numbers of a reply.
+const scalars = (reply) => (reply instanceof Map || Array.isArray(reply) ? [...reply].flatMap(scalars) : [reply]);
+
+// readPreviews returns the replies to commands with truncated elements, which fullValue can complete. readOne(i, all)
+// may return a command that reads less than the whole page for element i of a flattened reply.
 /**
  * @param {Context} ctx
  * @param {(i: number, all: unknown[]) => unknown[] | false} [readOne]
  */
-export async function readPreview(ctx, command, readOne) {
-	const reply = await forPreview(ctx).run(...command);
-	reply.flat(Infinity).forEach((value, i, all) => {
+export async function readPreviews(ctx, commands, readOne) {
+	const replies = await forPreview(ctx).runAll(commands);
+	const remember = (command) => (value, i, all) => {
 		if (value instanceof Truncated) {
 			readers.set(value, async () => {
-				const again = readOne?.(i, all) || command;
-				const found = [await ctx.view.withTruncation(value.length).run(...again)].flat(Infinity);
+				const found = scalars(
+					await ctx.view.withTruncation(value.length).run(...(readOne?.(i, all) || command)),
+				);
 				return [found[i], ...found]; // the position tells apart the elements that begin alike
 			});
 		}
-	});
-	return reply;
+	};
+	replies.forEach((reply, n) => scalars(reply).forEach(remember(commands[n])));
+	return replies;
 }
 
-export const hasFullValue = (value) => !(value instanceof Truncated) || readers.has(value);
+// readPreview is readPreviews for one command.
+export const readPreview = async (ctx, command, readOne) => (await readPreviews(ctx, [command], readOne))[0];
 
 // fullValue returns the whole of an element of readPreview, which must not be longer than limit bytes.
 export async function fullValue(value, limit = Infinity) {
@@ -41,7 +47,7 @@ export async function fullValue(value, limit = Infinity) {
 	}
 	const prefix = dataOf(value.prefix);
 	const matches = (data) => data.length === value.length && prefix.every((byte, i) => byte === data[i]);
-	const found = (await readers.get(value)()).find((other) => matches(dataOf(other)));
+	const found = (await readers.get(value)?.())?.find((other) => matches(dataOf(other)));
 	if (found === undefined) {
 		throw new Error('Another client changed this value after it was displayed. Click Refresh.');
 	}

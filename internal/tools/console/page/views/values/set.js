@@ -1,6 +1,6 @@
 // The editor for sets.
 
-import { filter, pagedTable, pageSize, rowButton, tool, valueColumn, writers } from './elements.js';
+import { pagedTable, rowButton, scanFilter, tool, valueColumn, writers } from './elements.js';
 import { readPreview } from './preview.js';
 import { promptValues } from './prompt.js';
 
@@ -11,10 +11,10 @@ export default {
 	uses: ['SADD', 'SREM'],
 	create: { command: 'SADD', fields: { member: ['First member'] }, args: ({ member }) => [member] },
 
-	async mount(el, ctx, key, reload) {
-		const { write, remove } = writers(ctx, key, reload);
+	mount(el, ctx, key) {
+		const { extend, remove } = writers(ctx, key);
 
-		const save = ({ member }) => write(['SADD', key, member], 'This member already exists.');
+		const save = ({ member }) => extend(['SADD', key, member], 'This member already exists.');
 
 		const list = pagedTable(ctx, {
 			noun: 'member',
@@ -24,16 +24,11 @@ export default {
 				promptValues('New member', { member: ['Member'] }, save, 'Add'),
 			),
 		});
-		const scan = (pattern) => async (cursor) => {
-			const options = ['MATCH', pattern, 'COUNT', pageSize];
-			const [next, found] = await readPreview(ctx, ['SSCAN', key, cursor ?? '0', ...options]);
-			return [found.map((member) => [member]), next === '0' ? null : next];
+		const scan = async (cursor, options) => {
+			const [next, found] = await readPreview(ctx, ['SSCAN', key, cursor, ...options]);
+			return [next, found.map((member) => [member])];
 		};
 		const total = () => ctx.run('SCARD', key);
-		el.append(
-			filter('Find members', (pattern) => ctx.try(() => list.show(scan(pattern)))),
-			list.el,
-		);
-		await list.show(scan('*'), total);
+		el.append(scanFilter('Find members', list, scan, total), list.el);
 	},
 };

@@ -2,11 +2,11 @@
 
 import { pairs } from '../../api.js';
 import { count, facts, h, table } from '../../ui.js';
-import { valueCell } from './elements.js';
 import { linePlot } from './line-plot.js';
 import { readPreview } from './preview.js';
 import { numberField } from './prompt.js';
 import { decimal, percent, readInfo, showSummary, toNumber } from './summary.js';
+import { valueCell } from './viewer.js';
 
 // rows of the Top-K table
 const maxTopItems = 1000;
@@ -27,7 +27,7 @@ export const countMin = {
 		showSummary(el, ctx, key, {
 			actions: [
 				['CMS.QUERY', 'Estimate', describeCount],
-				['CMS.INCRBY', 'Add', describeCount, 1],
+				['CMS.INCRBY', 'Add', describeCount, (item) => [item, 1]],
 			],
 			async render() {
 				const { width, depth, count: total } = await readInfo(ctx, 'CMS.INFO', key);
@@ -74,7 +74,7 @@ export const topK = {
 		);
 		const describeAdd = (expelled, item) =>
 			`${item} was counted${expelled === null ? '' : ` and replaced ${String(expelled).slice(0, 100)}`}.`;
-		await showSummary(el, ctx, key, {
+		showSummary(el, ctx, key, {
 			actions: [
 				['TOPK.COUNT', 'Estimate', describeCount],
 				['TOPK.ADD', 'Add', describeAdd],
@@ -104,12 +104,12 @@ export const tDigest = {
 		args: ({ compression }) => ['COMPRESSION', compression],
 	},
 
-	async mount(el, ctx, key) {
+	mount(el, ctx, key) {
 		const plot = linePlot('Cumulative distribution', { formatX: (x) => decimal(x, 4), formatY: percent });
 		const estimate = async (all) => (await ctx.run('TDIGEST.QUANTILE', key, ...all)).map(toNumber);
 		const describeCDF = (reply, value) =>
 			isNaN(reply) ? 'There are too few observations.' : `About ${percent(Number(reply))} are below ${value}.`;
-		await showSummary(el, ctx, key, {
+		showSummary(el, ctx, key, {
 			noun: 'Value',
 			actions: [
 				['TDIGEST.CDF', 'Find percentile', describeCDF],

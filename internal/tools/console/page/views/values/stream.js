@@ -1,12 +1,14 @@
 // The editor for streams: entries and consumer groups.
 
-import { pairs } from '../../api.js';
+import { attempt } from '../../action.js';
+import { keyIsGone } from '../../checked-write.js';
 import { formatSecond, parseTime } from '../../time.js';
 import { field, h, select } from '../../ui.js';
-import { pagedTable, pageSize, rowButton, tool, valueCell, writers } from './elements.js';
+import { pagedTable, pageSize, rowButton, tool, writers } from './elements.js';
 import { showGroups } from './groups.js';
 import { readPreview } from './preview.js';
 import { promptValues } from './prompt.js';
+import { entryCell } from './viewer.js';
 
 const newEntry = { fields: ['Field', []] };
 
@@ -15,12 +17,6 @@ function entryTime(id) {
 	const time = Number(id.split('-')[0]);
 	return time > 1e12 && time < 1e14 ? formatSecond(time) : '';
 }
-
-const entryFields = (fields) =>
-	h(
-		'dl.entry',
-		pairs(fields ?? []).map(([name, value]) => h('div', h('dt', valueCell(name)), h('dd', valueCell(value)))),
-	);
 
 /** @type {ValueEditor} */
 export default {
@@ -32,15 +28,15 @@ export default {
 	],
 	create: { command: 'XADD', fields: newEntry, args: ({ fields }) => ['*', ...fields] },
 
-	async mount(el, ctx, key, reload) {
-		const { write, remove } = writers(ctx, key, reload);
-		const save = ({ fields }) => write(['XADD', key, '*', ...fields]);
+	mount(el, ctx, key) {
+		const { write, remove } = writers(ctx, key);
+		const save = ({ fields }) => write(['XADD', key, 'NOMKSTREAM', '*', ...fields], keyIsGone);
 
 		const list = pagedTable(ctx, {
 			noun: 'entry',
 			columns: [
 				{ title: 'ID', cell: ([id]) => [h('code', id), h('div.muted', entryTime(id))] },
-				{ title: 'Fields', cell: ([, fields]) => entryFields(fields) },
+				{ title: 'Fields', cell: ([, fields]) => entryCell(fields) },
 			],
 			buttons: ([id]) => rowButton(ctx, 'XDEL', 'Delete', id, () => remove('entry', 'XDEL', id)),
 			tools: tool(ctx, 'XADD', 'Add entry', () => promptValues('New entry', newEntry, save, 'Add')),
@@ -53,7 +49,7 @@ export default {
 			const begin = parseTime(from.value.trim());
 			const [command, first, last] =
 				order.value === 'Oldest first' ? ['XRANGE', begin ?? '-', '+'] : ['XREVRANGE', begin ?? '+', '-'];
-			return list.show(
+			list.show(
 				async (after) => {
 					const rows = await readPreview(ctx, [command, key, after ?? first, last, 'COUNT', pageSize]);
 					return [rows, rows.length < pageSize ? null : '(' + rows.at(-1)[0]];
@@ -65,9 +61,9 @@ export default {
 			showGroups(el.appendChild(h('section')), ctx, key);
 		}
 		el.append(
-			h('div.filter', { onchange: () => ctx.try(show) }, field('Order', {}, order), field('From', {}, from)),
+			h('div.filter', { onchange: () => attempt(show) }, field('Order', {}, order), field('From', {}, from)),
 			list.el,
 		);
-		await show();
+		show();
 	},
 };

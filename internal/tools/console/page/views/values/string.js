@@ -1,13 +1,14 @@
 // The editor for strings, shown as text, JSON, decoded data, bytes, bits or a HyperLogLog.
 
-import { Bytes, dataOf, decodeValue, displayName } from '../../api.js';
-import { checkedWrite } from '../../checked-write.js';
+import { Bytes, Truncated, dataOf, decodeValue, displayName } from '../../api.js';
+import { keyIsGone } from '../../checked-write.js';
 import { EscapeSwitch } from '../../escapes.js';
-import { button, bytes, count, field, h, notice, plural, select } from '../../ui.js';
+import { refreshNow } from '../../refresh.js';
+import { button, bytes, count, field, h, notice, plural, redraw } from '../../ui.js';
 import { refreshInterval, tool, writers } from './elements.js';
-import { formatJSON, jsonTree, parseJSON } from './json-tree.js';
+import { formatJSON, jsonTree, newExpansion, parseJSON, replaceAt } from './json-tree.js';
 import { promptValues } from './prompt.js';
-import { mayBeEncoded, paginate, treeOrText } from './viewer.js';
+import { mayBeEncoded, openButton, paginate, treeOrText } from './viewer.js';
 
 const maxTextBytes = 256 * 1024; // longer strings are truncated and read-only
 const hexPage = 4096; // bytes per page
@@ -20,109 +21,146 @@ export default {
 	uses: ['SET', 'SETRANGE', 'SETBIT', 'BITCOUNT', 'PFCOUNT', 'PFADD', 'PFMERGE'],
 	create: { command: 'SET', fields: { value: ['Value'] }, args: ({ value }) => [value, 'NX'] },
 
-	async mount(el, ctx, key, reload) {
-		const [length, value] = await ctx.runAll([
-			['STRLEN', key],
-			['GETRANGE', key, 0, maxTextBytes - 1],
-		]);
-		const string = { ctx, key, length, value, reload };
-		const json = length <= maxTextBytes && typeof value === 'string' && parseJSON(value);
-		const isHyperLogLog = String(value).startsWith('HYLL') && ctx.may('PFCOUNT');
-		const shouldDecode = length <= maxTextBytes && !isHyperLogLog && mayBeEncoded(value);
-		const decoded = shouldDecode ? await decodeValue(value, ctx.signal) : { steps: [] };
-		const isKnown = decoded.steps.length > 0 && decoded.steps[0] !== 'hex';
-		let editor; // is kept while another format is shown, because it may have unsaved text
-		const formats = [
-			isKnown && [decoded.steps.join(', then '), (box) => box.append(treeOrText(decoded.text))],
-			['Text', (box) => box.append(...(editor ??= textEditor(string)))],
-			json && ['JSON', (box) => box.append(jsonTree(value, ctx.may('SET') && ((text) => save(string, text))))],
-			['Bytes', showHex],
-			['Bits', showBits],
-			isHyperLogLog && ['HyperLogLog', showHyperLogLog],
-		].filter(Boolean);
+	mount(el, ctx, key, draft) {
 		const box = h('div.body');
-		const formatSelect = select(
-			{ name: 'as', onchange: () => show() },
-			formats.map(([name]) => name),
-		);
-		const show = () => {
-			box.replaceChildren();
-			return ctx.try(() => formats[formatSelect.selectedIndex][1](box, string));
-		};
-		// Default to text if the guess is protobuf, which much binary data matches by chance.
-		formatSelect.selectedIndex = isHyperLogLog ? formats.length - 1 : Number(decoded.steps[0] === 'protobuf');
-		el.append(h('form.filter', field('Show as', {}, formatSelect)), box);
-		await show();
+		const choice = h('select', { name: 'as', onchange: refreshNow });
+		const kept = { expanded: newExpansion(), bytes: { begin: 0 }, bits: { begin: 0 } }; // across refreshes
+		let drawn = {};
+		ctx.every(refreshInterval, async () => {
+			const [length, value] = await ctx.withTruncation(maxTextBytes).runAll([['STRLEN', key], readCommand(key)]);
+			const string = { ctx, key, length, value, draft, kept, ...writers(ctx, key) };
+			const now = { content: length + displayName(value), format: choice.value };
+			// The bytes and bits may be from beyond what has just been read.
+			const isSame =
+				now.content === drawn.content &&
+				!(value instanceof Truncated && ['Bytes', 'Bits'].includes(now.format));
+			const isEdited = () => drawn.format === 'Text' && choice.value === 'Text' && draft.text !== undefined;
+			if (isEdited() || (isSame && now.format === drawn.format)) {
+				return;
+			}
+			const formats = await formatsOf(string);
+			const format = formats.has(now.format) ? now.format : [...formats.keys()][0];
+			const content = h('div');
+			await formats.get(format)(content, string);
+			if (isEdited() || choice.value !== now.format) {
+				return; // the user has acted meanwhile
+			}
+			choice.replaceChildren(
+				...[...formats.keys()].map((name) => h('option', { selected: name === format }, name)),
+			);
+			redraw(box, ...content.childNodes);
+			drawn = { ...now, format };
+			if (!box.isConnected) {
+				el.append(h('div.filter', field('Show as', {}, choice)), box);
+			}
+		});
 	},
 };
 
-// save writes the string, checking first that no other client has changed it.
-async function save({ ctx, key, value, reload }, text) {
-	const seen = [
-		[['TYPE', key], 'string'],
-		[['GETRANGE', key, 0, maxTextBytes], value], // one byte more than the longest editable value
+// readCommand reads one byte more than the longest editable value.
+const readCommand = (key) => ['GETRANGE', key, 0, maxTextBytes];
+
+// formatsOf returns the functions that can show a string, by name. The first is the default.
+async function formatsOf({ ctx, value, draft }) {
+	const isHyperLogLog = String(value).startsWith('HYLL') && ctx.may('PFCOUNT');
+	const shouldDecode = !(value instanceof Truncated) && !isHyperLogLog && mayBeEncoded(value);
+	const { steps, text } = shouldDecode ? await decodeValue(value, ctx.signal) : { steps: ['hex'], text: '' };
+	const decoded = steps[0] && steps[0] !== 'hex' && [steps.join(', then '), (box) => box.append(treeOrText(text))];
+	const formats = [
+		// Much binary data matches protobuf by chance.
+		(draft.text !== undefined || steps[0] === 'protobuf') && ['Text', showText],
+		isHyperLogLog && ['HyperLogLog', showHyperLogLog],
+		decoded,
+		['Text', showText],
+		parseJSON(value) && ['JSON', showJSON],
+		['Bytes', showHex],
+		['Bits', showBits],
 	];
-	const describe = ([type, now]) => (type === 'none' ? null : now);
-	const result = await checkedWrite(ctx.view, { key, seen, describe }, ['SET', key, text, 'KEEPTTL']);
+	return new Map(/** @type {[string, Function][]} */ (formats.filter(Boolean)));
+}
+
+// save writes the string, checking first that it is still base.
+async function save({ key, replace }, base, text) {
+	const result = await replace(readCommand(key), base, [['SET', key, text, 'XX', 'KEEPTTL']], { refusal: keyIsGone });
 	if (result === 'done') {
 		notice('Saved.');
-	}
-	if (result) {
-		reload();
 	}
 	return result;
 }
 
-function textEditor(string) {
-	const { ctx, key, length, value, reload } = string;
-	const isComplete = length <= maxTextBytes;
-	const editable = isComplete && ctx.may('SET');
+function showJSON(box, string) {
+	const { ctx, key, value, kept } = string;
+	const saveScalar = async (scalar, edited) => {
+		const now = await ctx.view.run(...readCommand(key));
+		return save(string, now, replaceAt(now, scalar, edited));
+	};
+	box.append(jsonTree(value, ctx.may('SET') && saveScalar, kept.expanded));
+}
+
+function showText(box, string) {
+	const { ctx, key, length, value, draft } = string;
 	const escapes = new EscapeSwitch();
-	const text = escapes.add(h('textarea', { 'aria-label': 'Value', spellcheck: 'false', readonly: !editable }), value);
-	ctx.every(refreshInterval, async () => {
-		const isUntouched = () =>
-			text.isConnected && text.value === text.defaultValue && document.activeElement !== text;
-		if (isComplete && isUntouched()) {
-			const now = await ctx.run('GETRANGE', key, 0, maxTextBytes - 1);
-			if (displayName(now) !== displayName(value) && isUntouched()) {
-				reload();
-			}
+	const isCut = value instanceof Truncated && draft.text === undefined;
+	let base = draft.base ?? value.prefix ?? value;
+	const editable = !isCut && ctx.may('SET');
+	const text = h('textarea', { 'aria-label': 'Value', spellcheck: 'false', readonly: !editable });
+	escapes.add(text, draft.text ?? base);
+	const remember = () => {
+		const edited = escapes.read(text);
+		const isEdited = displayName(edited) !== displayName(base);
+		Object.assign(draft, { text: isEdited ? edited : undefined, base: isEdited ? base : undefined });
+	};
+	text.addEventListener('input', remember);
+	const format = () => {
+		if (parseJSON(escapes.read(text))) {
+			escapes.write(text, formatJSON(escapes.read(text)));
+			remember();
 		}
-	});
-	const isJSON = (value) => typeof value === 'string' && parseJSON(value);
-	const format = () => isJSON(escapes.read(text)) && escapes.write(text, formatJSON(escapes.read(text)));
-	return [
+	};
+	const saveText = async () => {
+		const edited = escapes.read(text);
+		const result = await save(string, base, edited);
+		if (result) {
+			base = result === 'done' ? edited : base;
+			escapes.write(text, result === 'done' ? escapes.read(text) : base);
+			remember();
+			refreshNow();
+		}
+	};
+	const open = openButton(() => ctx.run('GETRANGE', key, 0, -1));
+	box.append(
 		text,
 		h(
 			'div.actions',
-			!isComplete && h('span.muted', `The first ${bytes(maxTextBytes)} of ${bytes(length)}. Bytes shows all.`),
+			isCut && h('span.muted', `The first ${bytes(maxTextBytes)} of ${bytes(length)}.`, open),
 			escapes.el,
-			isComplete && isJSON(value) && button('Format JSON', format),
-			editable && tool(ctx, 'SET', 'Save', () => save(string, escapes.read(text)), 'button.primary'),
+			parseJSON(value) && button('Format JSON', format),
+			editable && button('Save', saveText, { class: 'primary' }),
 		),
-	];
+	);
 }
 
 const hex = (n, width) => n.toString(16).padStart(width, '0');
 
-function showHex(box, { ctx, key, length, reload }) {
+function showHex(box, { ctx, key, length, kept, replace }) {
 	let page = null; // [command, reply] of the displayed page
 	const fields = {
 		offset: ['Offset', '0', { type: 'number', min: 0, required: true }],
 		data: ['Hex bytes, such as 0a ff', '', { required: true, inputmode: 'text' }],
 	};
-	async function change({ offset, data }) {
-		const digits = data.replace(/\s/g, '');
-		if (!/^([0-9a-f]{2})+$/i.test(digits)) {
-			throw new Error('Enter two hexadecimal digits per byte.');
-		}
-		const command = ['SETRANGE', key, offset, Bytes.parse(digits.replace(/../g, '\\x$&'))];
-		const result = await checkedWrite(ctx.view, { key, seen: [[['STRLEN', key], length], page] }, command);
-		return result && reload();
-	}
-	const edit = () => promptValues('Change bytes', fields, change);
+	const change =
+		(seen) =>
+		({ offset, data }) => {
+			const digits = data.replace(/\s/g, '');
+			if (!/^([0-9a-f]{2})+$/i.test(digits)) {
+				throw new Error('Enter two hexadecimal digits per byte.');
+			}
+			const command = ['SETRANGE', key, offset, Bytes.parse(digits.replace(/../g, '\\x$&'))];
+			return replace(...seen, [command]);
+		};
+	const edit = () => promptValues('Change bytes', fields, change(page));
 	box.append(h('div.actions', tool(ctx, 'SETRANGE', 'Change bytes', edit)));
-	return paginate(box, length, hexPage, 'byte', async (begin) => {
+	const readPage = async (begin) => {
 		const command = ['GETRANGE', key, begin, begin + hexPage - 1];
 		page = [command, await ctx.run(...command)];
 		const data = dataOf(page[1]);
@@ -134,44 +172,29 @@ function showHex(box, { ctx, key, length, reload }) {
 			lines.push(`${hex(begin + i, 8)}  ${digits.padEnd(48)} ${text}`);
 		}
 		return [h('pre', { tabindex: 0, role: 'region', 'aria-label': 'Bytes' }, lines.join('\n'))];
-	});
+	};
+	return paginate(box, length, hexPage, 'byte', readPage, kept.bytes);
 }
 
-async function showBits(box, { ctx, key, length }) {
-	const total = h('span.muted');
-	const describe = async () => {
-		total.textContent = ctx.may('BITCOUNT') ? plural(await ctx.run('BITCOUNT', key), 'bit') + ' set' : '';
-	};
-	const set = (cell, i) =>
-		ctx.try(async () => {
-			const bit = Number(cell.textContent);
-			const seen = [[['GETBIT', key, i], bit]];
-			const result = await checkedWrite(ctx.view, { key, seen }, ['SETBIT', key, i, 1 - bit]);
-			if (result) {
-				cell.textContent = await ctx.run('GETBIT', key, i);
-				await describe();
-			}
-		});
-	box.append(total);
-	await describe();
-	await paginate(box, length * 8, bitsPage, 'bit', async (begin) => {
+async function showBits(box, { ctx, key, length, kept, replace }) {
+	const flip = (i, bit) => replace(['GETBIT', key, i], bit, [['SETBIT', key, i, 1 - bit]]);
+	box.append(h('span.muted', ctx.may('BITCOUNT') && plural(await ctx.run('BITCOUNT', key), 'bit') + ' set'));
+	const readPage = async (begin) => {
 		const data = dataOf(await ctx.run('GETRANGE', key, begin / 8, (begin + bitsPage) / 8 - 1));
 		const bits = [...data].flatMap((byte) => [...byte.toString(2).padStart(8, '0')]);
 		const cells = bits.map((bit, i) => {
 			const attributes = { class: 'bit', title: `bit ${begin + i}` };
-			return ctx.may('SETBIT')
-				? button(bit, ({ target }) => set(target, begin + i), attributes)
-				: h('span', attributes, bit);
+			return tool(ctx, 'SETBIT', bit, () => flip(begin + i, bit), attributes) || h('span', attributes, bit);
 		});
 		return [h('div.bits', cells)];
-	});
+	};
+	await paginate(box, length * 8, bitsPage, 'bit', readPage, kept.bits);
 }
 
-async function showHyperLogLog(box, { ctx, key, reload }) {
-	const { write } = writers(ctx, key, reload);
+async function showHyperLogLog(box, { ctx, key, extend }) {
 	const action = (command, text, title, label) =>
 		tool(ctx, command, text, () =>
-			promptValues(title, { value: [label, '', {}] }, ({ value }) => write([command, key, value]), 'Add'),
+			promptValues(title, { value: [label, '', {}] }, ({ value }) => extend([command, key, value]), 'Add'),
 		);
 	box.append(
 		h(

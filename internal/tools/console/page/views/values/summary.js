@@ -1,8 +1,8 @@
 // Shared parts of the editors for types that summarize their input, such as filters and sketches.
 
 import { displayName, objectOf } from '../../api.js';
-import { checkReplies } from '../../checked-write.js';
 import { EscapeSwitch } from '../../escapes.js';
+import { refreshNow } from '../../refresh.js';
 import { form, h, redraw } from '../../ui.js';
 import { refreshInterval } from './elements.js';
 
@@ -22,28 +22,25 @@ export const percent = (fraction) => decimal(fraction * 100, 3) + '%';
 export const toNumber = (reply) => Number(String(reply).replace('inf', 'Infinity'));
 
 // showSummary shows the elements that render returns and keeps them up to date, below a form that runs commands on one
-// item. An action is [command, button text, describe, ...arguments after the item]. describe(reply, item) returns the
-// text to show.
+// item. An action is [command, button text, describe, args]. describe(reply, item) returns the text to show, and the
+// optional args(item) the arguments after the key. The command must not create the key.
 /** @param {Context} ctx */
-export async function showSummary(el, ctx, key, { noun = 'Item', actions, render }) {
+export function showSummary(el, ctx, key, { noun = 'Item', actions, render }) {
 	const summary = h('div.elements');
-	const refresh = async () => redraw(summary, ...[await render()].flat());
 	const input = h('input', { type: 'search', name: 'item', placeholder: noun, 'aria-label': noun, required: true });
 	const escapes = new EscapeSwitch();
 	const result = h('p', { role: 'status' });
 	const allowed = actions.filter(([command]) => ctx.may(command));
 
-	async function run([command, , describe, ...rest]) {
+	async function run([command, , describe, args = (item) => [item]]) {
 		const item = escapes.read(input);
 		result.textContent = '';
-		const reply = await ctx.run(command, key, item, ...rest);
-		const [first] = [reply].flat();
-		checkReplies([first]);
-		result.textContent = describe(first, displayName(item));
-		await refresh();
+		const reply = await ctx.run(command, key, ...args(item));
+		result.textContent = describe([reply].flat()[0], displayName(item));
+		refreshNow();
 	}
 
-	const submit = ({ submitter }) => ctx.try(() => run(allowed[submitter.value]));
+	const submit = ({ submitter }) => run(allowed[submitter.value]);
 	const buttons = allowed.map(([, text], i) => h('button', { value: i }, text));
 	if (allowed.length > 0) {
 		el.append(
@@ -52,8 +49,5 @@ export async function showSummary(el, ctx, key, { noun = 'Item', actions, render
 		);
 	}
 	el.append(summary);
-	await refresh();
-	await ctx.sleep(refreshInterval);
-	// A failure is not reported, because the key panel notices when the key is deleted.
-	ctx.every(refreshInterval, () => refresh().catch(() => {}));
+	ctx.every(refreshInterval, async () => redraw(summary, ...[await render()].flat()));
 }

@@ -3,6 +3,7 @@
 // The server aggregates a range with many samples into a few hundred buckets, so the page does the same work for a
 // series of any length.
 
+import { attempt } from '../../action.js';
 import { displayName, pairs } from '../../api.js';
 import { formatTime, parseTime } from '../../time.js';
 import { button, count, duration, facts, field, h, plural, select } from '../../ui.js';
@@ -37,26 +38,23 @@ export default {
 		args: ({ retention, labels }) => ['RETENTION', retention, ...(labels.length > 0 ? ['LABELS', ...labels] : [])],
 	},
 
-	async mount(el, ctx, key, reload) {
-		let info = await readInfo(ctx, 'TS.INFO', key);
-		const about = h('div', properties(ctx, info));
-		const samples = ctx.may('TS.REVRANGE') && sampleTable(ctx, key, reload);
+	mount(el, ctx, key) {
+		let info;
+		const about = h('div');
+		const samples = ctx.may('TS.REVRANGE') && sampleTable(ctx, key);
 		const chart = ctx.may('TS.RANGE') && rangeChart(ctx, key, () => info, samples.showRange);
 		el.append(h('div.elements', chart.el, about, samples.el));
 		let pause = refreshInterval;
-		const draw = async () => {
-			const start = performance.now();
-			await (chart ? chart.draw() : samples.showRange?.('-', '+'));
-			pause = Math.max(refreshInterval, (performance.now() - start) / maxLoad);
-		};
-		await draw();
+		let drawn = '';
 		const update = async () => {
-			const before = info;
-			// A failure is not reported, because the key panel notices when the key is deleted.
-			info = await readInfo(ctx, 'TS.INFO', key).catch(() => before);
-			if (info.totalSamples !== before.totalSamples || info.lastTimestamp !== before.lastTimestamp) {
-				about.replaceChildren(properties(ctx, info));
-				await draw();
+			info = await readInfo(ctx, 'TS.INFO', key);
+			about.replaceChildren(properties(ctx, info));
+			const version = `${info.totalSamples} ${info.lastTimestamp}`;
+			if (version !== drawn) {
+				const start = performance.now();
+				await (chart ? chart.draw() : samples.showRange?.('-', '+'));
+				pause = Math.max(refreshInterval, (performance.now() - start) / maxLoad);
+				drawn = version;
 			}
 		};
 		ctx.every(() => pause, update);
@@ -87,7 +85,7 @@ function properties(ctx, info) {
 // is called with the ends of each range that is drawn.
 /** @param {Context} ctx */
 function rangeChart(ctx, key, currentInfo, onRange) {
-	const redraw = () => ctx.try(draw);
+	const redraw = () => attempt(draw);
 	/** @param {(value) => string} text */
 	const menu = (name, first, values, text = String) =>
 		select({ name, onchange: redraw }, [['', first], ...values.map((value) => [value, text(value)])]);
@@ -122,7 +120,7 @@ function rangeChart(ctx, key, currentInfo, onRange) {
 		if (call === latest) {
 			plot.show(points, band);
 			caption.textContent = text + (points.length > 1 ? '. Drag across the chart to zoom in.' : '.');
-			await onRange?.(...ends);
+			onRange?.(...ends);
 		}
 	}
 
@@ -158,9 +156,9 @@ async function readRange(ctx, range, length, aggregation, chosenBucket) {
 
 // sampleTable returns the table of samples, newest first: {el, showRange}.
 /** @param {Context} ctx */
-function sampleTable(ctx, key, reload) {
+function sampleTable(ctx, key) {
 	const fields = { at: ['Timestamp in milliseconds (* for now)', '*', {}], value: numberField('Value') };
-	const save = ({ at, value }) => writers(ctx, key, reload).write(['TS.ADD', key, at, value]);
+	const save = ({ at, value }) => writers(ctx, key).extend(['TS.ADD', key, at, value]);
 	const list = pagedTable(ctx, {
 		noun: 'sample',
 		columns: [
@@ -172,13 +170,13 @@ function sampleTable(ctx, key, reload) {
 	});
 	let shown;
 
-	async function showRange(from, to) {
+	function showRange(from, to) {
 		if (shown === `${from} ${to}`) {
 			// the table refreshes itself, and keeps the pages that the user has loaded
 			return;
 		}
 		shown = `${from} ${to}`;
-		await list.show(async (end) => {
+		list.show(async (end) => {
 			const rows = await ctx.run('TS.REVRANGE', key, from, end ?? to, 'COUNT', pageSize + 1);
 			return [rows.slice(0, pageSize), rows.length > pageSize ? String(rows.at(-1)[0]) : null];
 		});

@@ -1,10 +1,12 @@
 // The editor for vector sets: elements, similarity search, and a 2D projection of a sample.
 
-import { Bytes, dataOf, displayName, objectOf, pairs, ReplyError } from '../../api.js';
+import { attempt } from '../../action.js';
+import { Bytes, dataOf, displayName, objectOf, pairs } from '../../api.js';
 import { h, numberColumn } from '../../ui.js';
-import { pagedTable, pageSize, rowButton, tool, valueCell, valueColumn, writers } from './elements.js';
+import { pagedTable, pageSize, rowButton, tool, valueColumn, writers } from './elements.js';
 import { promptValues } from './prompt.js';
 import { scatterPlot } from './scatter-plot.js';
+import { valueCell } from './viewer.js';
 
 const maxPlotPoints = 250;
 const maxPlotComponents = 2e5; // limit on the vector components fetched for the plot
@@ -24,12 +26,12 @@ export default {
 		args: ({ element, vector }) => vectorArgs(element, vector),
 	},
 
-	async mount(el, ctx, key, reload) {
-		const { add, remove, replace } = writers(ctx, key, reload);
+	async mount(el, ctx, key) {
+		const { add, remove, replace } = writers(ctx, key);
 		const info = objectOf(await ctx.run('VINFO', key));
 		const status = h('p.muted');
 
-		const gone = 'The element no longer exists.';
+		const gone = { refusal: 'The element no longer exists.', describe: ([now]) => now ?? '' };
 
 		function edit([element, , attributes]) {
 			const save = ({ json }) =>
@@ -59,22 +61,39 @@ export default {
 			buttons: (row) => [
 				rowButton(ctx, 'VSIM', 'Similar', row[0], () => similar(row[0])),
 				rowButton(ctx, 'VSETATTR', 'Edit', row[0], () => edit(row)),
-				rowButton(ctx, 'VREM', 'Delete', row[0], () => remove('element', 'VREM', row[0])),
+				rowButton(ctx, 'VREM', 'Delete', row[0], () =>
+					remove('element', 'VREM', row[0]).then((isDeleted) => isDeleted && showAll()),
+				),
 			],
 			live: ctx.may('VRANGE'), // without VRANGE, each refresh would show other random elements
 			tools: tool(ctx, 'VADD', 'Add element', create),
 		});
 
 		const withAttributes = async (rows) => {
-			const found = await ctx.runAll(rows.map(([element]) => ['VGETATTR', key, element]));
-			return rows.map((row, i) => [...row, found[i] instanceof ReplyError ? null : found[i]]);
+			const found = await ctx.runOptional(rows.map(([element]) => ['VGETATTR', key, element]));
+			return rows.map((row, i) => [...row, found[i] ?? null]);
 		};
 
-		async function similar(element) {
+		function showAll() {
+			const read = async (after) => {
+				const inOrder = ctx.may('VRANGE'); // Redis 8.4 and later
+				const found = inOrder
+					? await ctx.run('VRANGE', key, after ?? '-', '+', pageSize)
+					: await ctx.run('VRANDMEMBER', key, pageSize);
+				const rows = await withAttributes(found.map((element) => [element, null]));
+				const next = () => new Bytes(Uint8Array.from([...dataOf('('), ...dataOf(found.at(-1))]));
+				return [rows, inOrder && found.length === pageSize ? next() : null];
+			};
+			status.textContent = '';
+			list.show(read, async () => objectOf(await ctx.run('VINFO', key)).size);
+		}
+
+		function similar(element) {
 			status.textContent = `Most similar to ${element}:`;
-			const found = pairs(await ctx.run('VSIM', key, 'ELE', element, 'WITHSCORES', 'COUNT', pageSize));
-			const rows = await withAttributes(found.map(([other, score]) => [other, Number(score)]));
-			await list.show(async () => [rows, null]);
+			list.show(async () => {
+				const found = pairs(await ctx.run('VSIM', key, 'ELE', element, 'WITHSCORES', 'COUNT', pageSize));
+				return [await withAttributes(found.map(([other, score]) => [other, Number(score)])), null];
+			});
 		}
 
 		async function draw({ target }) {
@@ -88,7 +107,7 @@ export default {
 				.map((name, i) => ({ name, vector: vectors[i] }))
 				.filter(({ vector }) => Array.isArray(vector)) // skip elements that were just deleted
 				.map(({ name, vector }) => ({ name, vector: vector.map(Number) }));
-			const pick = ctx.may('VSIM') && ((name) => ctx.try(() => similar(name)));
+			const pick = ctx.may('VSIM') && similar;
 			target.querySelector('svg')?.remove();
 			target.append(points.length > 0 ? scatterPlot(points, pick) : '');
 		}
@@ -96,22 +115,11 @@ export default {
 		const plot =
 			ctx.may('VEMB') &&
 			ctx.may('VRANDMEMBER') &&
-			h('details.projection', { ontoggle: (event) => ctx.try(() => draw(event)) }, h('summary', '2D projection'));
+			h('details.projection', { ontoggle: (event) => attempt(() => draw(event)) }, h('summary', '2D projection'));
 
 		el.append(h('p.muted', `${info['vector-dim']} dimensions, stored as ${info['quant-type']}`));
 		el.append(...[plot, status, list.el].filter(Boolean));
-		await list.show(
-			async (after) => {
-				const inOrder = ctx.may('VRANGE'); // Redis 8.4 and later
-				const found = inOrder
-					? await ctx.run('VRANGE', key, after ?? '-', '+', pageSize)
-					: await ctx.run('VRANDMEMBER', key, pageSize);
-				const rows = await withAttributes(found.map((element) => [element, null]));
-				const next = () => new Bytes(Uint8Array.from([...dataOf('('), ...dataOf(found.at(-1))]));
-				return [rows, inOrder && found.length === pageSize ? next() : null];
-			},
-			() => info.size,
-		);
+		showAll();
 	},
 };
 

@@ -23,8 +23,8 @@ export default {
 		args: ({ member, score }) => [score, member],
 	},
 
-	async mount(el, ctx, key, reload) {
-		const { add, remove, replace } = writers(ctx, key, reload);
+	mount(el, ctx, key) {
+		const { add, remove, replace } = writers(ctx, key);
 		const total = () => ctx.run('ZCARD', key);
 		let isGeo = false; // scores are shown as coordinates
 
@@ -80,17 +80,15 @@ export default {
 			const [from, to] = [low.value.trim() || '-inf', high.value.trim() || '+inf'];
 			isGeo = formatSelect.value === 'Coordinates';
 			const all = from === '-inf' && to === '+inf' ? total : undefined;
-			return order.value === 'Lowest first'
-				? list.show(read('ZRANGEBYSCORE', from, to), all)
-				: list.show(read('ZREVRANGEBYSCORE', to, from), all);
+			const isUp = order.value === 'Lowest first';
+			list.show(isUp ? read('ZRANGEBYSCORE', from, to) : read('ZREVRANGEBYSCORE', to, from), all);
 		};
-		const submit = () => ctx.try(show);
 		const controls = [field('Order', {}, order), field('Score from', {}, low), field('to', {}, high)];
 		const format = ctx.may('GEOPOS') && field('Show', {}, formatSelect);
 		el.append(
-			form('form.filter', submit, { onchange: submit }, controls, format, h('button', { hidden: true })),
+			form('form.filter', show, { onchange: show }, controls, format, h('button', { hidden: true })),
 			list.el,
 		);
-		await show();
+		show();
 	},
 };
