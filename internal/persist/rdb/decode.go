@@ -260,6 +260,7 @@ func (d *Decoder) node(v Visitor) (n int, err error) {
 		return 1, v.Element(b)
 	}
 	d.Sanitized++
+	b = listpack.WidenBacklens(b)
 	ok, empty := checkListpack(b)
 	if !ok {
 		return 0, d.src.fail(ReasonListpack)

@@ -208,23 +208,25 @@ var unsupportedTypes = map[Type]string{
 // Opcodes, which appear in place of a type byte. The numbers in parentheses are the releases that introduced them.
 // Redis and Valkey give different meanings to 242 and 243.
 const (
-	opNoEvict      = 241 // the next key is exempt from eviction (8.12)
-	opTemplate     = 242 // a template of hash field names (8.10)
-	opCommand      = 242 // Valkey: a command that modified the data during the save (9.2)
-	opKeyMeta      = 243 // module metadata for the next key (8.6)
-	opSlotImport   = 243 // Valkey: a slot import in progress (9.0)
-	opSlotInfo     = 244 // size hints for a cluster slot (7.4)
-	opFunction     = 245 // a function library (7.0)
-	opFunctionOld  = 246 // a function library in the 7.0 release candidates
-	opModuleAux    = 247
-	opIdle         = 248
-	opFreq         = 249
-	opAux          = 250
-	opResizeDB     = 251
-	opExpireTimeMs = 252
-	opExpireTime   = 253 // in seconds, before 2.6
-	opSelectDB     = 254
-	opEOF          = 255
+	opEnterpriseHint1 = 107 // Redis Enterprise: a hint about the next key of a database on flash, followed by a length
+	opEnterpriseHint2 = 121 // Redis Enterprise: another such hint
+	opNoEvict         = 241 // the next key is exempt from eviction (8.12)
+	opTemplate        = 242 // a template of hash field names (8.10)
+	opCommand         = 242 // Valkey: a command that modified the data during the save (9.2)
+	opKeyMeta         = 243 // module metadata for the next key (8.6)
+	opSlotImport      = 243 // Valkey: a slot import in progress (9.0)
+	opSlotInfo        = 244 // size hints for a cluster slot (7.4)
+	opFunction        = 245 // a function library (7.0)
+	opFunctionOld     = 246 // a function library in the 7.0 release candidates
+	opModuleAux       = 247
+	opIdle            = 248
+	opFreq            = 249
+	opAux             = 250
+	opResizeDB        = 251
+	opExpireTimeMs    = 252
+	opExpireTime      = 253 // in seconds, before 2.6
+	opSelectDB        = 254
+	opEOF             = 255
 )
 
 // Prefixes of the length encoding.

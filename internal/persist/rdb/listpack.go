@@ -9,6 +9,12 @@ import (
 	"vermilion/internal/storage/listpack"
 )
 
+// pack is like blob for a listpack, which it gives the backlens that package listpack expects.
+func (d *Decoder) pack() ([]byte, error) {
+	b, err := d.blob()
+	return listpack.WidenBacklens(b), err
+}
+
 // checkListpack reports whether b is a valid listpack and whether it is empty.
 func checkListpack(b []byte) (ok, empty bool) {
 	if listpack.Validate(b, true) != nil {
@@ -43,7 +49,7 @@ func (d *Decoder) checkTuples(b []byte, tupleSize int, r Reason) error {
 }
 
 func (d *Decoder) hashListpack(v Visitor) error {
-	b, err := d.blob()
+	b, err := d.pack()
 	if err != nil {
 		return err
 	}
@@ -60,7 +66,7 @@ func (d *Decoder) hashPackTTL(t Type, v Visitor) error {
 			return err
 		}
 	}
-	b, err := d.blob()
+	b, err := d.pack()
 	if err != nil {
 		return err
 	}
@@ -118,7 +124,7 @@ func (d *Decoder) setPackTTL(v Visitor) error {
 	if _, err := d.src.uint64(); err != nil {
 		return err
 	}
-	b, err := d.blob()
+	b, err := d.pack()
 	if err != nil {
 		return err
 	}
@@ -144,7 +150,7 @@ func (d *Decoder) setPackTTL(v Visitor) error {
 }
 
 func (d *Decoder) setListpack(v Visitor) error {
-	b, err := d.blob()
+	b, err := d.pack()
 	if err != nil {
 		return err
 	}
@@ -157,7 +163,7 @@ func (d *Decoder) setListpack(v Visitor) error {
 // zsetListpack passes a sorted set to v as a listpack. Redis does not check the order of the members, so they may be
 // unsorted. In that case, zsetListpack passes them to v one by one, so that v can sort them.
 func (d *Decoder) zsetListpack(v Visitor) error {
-	b, err := d.blob()
+	b, err := d.pack()
 	if err != nil {
 		return err
 	}

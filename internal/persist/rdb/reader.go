@@ -125,6 +125,12 @@ func (r *Reader) next() error {
 		if err != nil {
 			return err
 		}
+		if c == opEnterpriseHint1 || c == opEnterpriseHint2 {
+			if _, err := r.dec.src.number(); err != nil {
+				return err
+			}
+			continue
+		}
 		done, err := r.opcode(c)
 		if err != nil || done {
 			return err

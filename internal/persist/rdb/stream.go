@@ -152,7 +152,7 @@ func (d *Decoder) streamPacks(v Visitor) (n uint64, err error) {
 			return 0, d.src.fail(ReasonStreamIDSize)
 		}
 		master := idOf(key)
-		pack, err := d.blob()
+		pack, err := d.pack()
 		if err != nil {
 			return 0, d.truncated(err, ReasonStreamPack)
 		}
@@ -161,7 +161,7 @@ func (d *Decoder) streamPacks(v Visitor) (n uint64, err error) {
 			pack, ok = d.repairElementCount(pack)
 		}
 		switch {
-		case !ok || !d.validEntries(pack):
+		case !ok || !streampack.Valid(pack):
 			return 0, d.src.fail(ReasonStreamListpack)
 		case i > 0 && !last.Less(master):
 			return 0, d.src.fail(ReasonStreamDuplicatePack)
@@ -172,16 +172,6 @@ func (d *Decoder) streamPacks(v Visitor) (n uint64, err error) {
 		}
 	}
 	return n, nil
-}
-
-// validEntries reports whether a well-formed listpack holds valid stream entries. Redis can write a listpack in which
-// all entries are marked as deleted, so such a listpack is accepted in a file. It is rejected in a RESTORE payload.
-func (d *Decoder) validEntries(pack []byte) bool {
-	if !streampack.Valid(pack) {
-		return false
-	}
-	live, _ := streampack.Counts(pack)
-	return live > 0 || !d.strict
 }
 
 // repairElementCount repairs a listpack whose only defect is a wrong element count in its header. Redis neither uses

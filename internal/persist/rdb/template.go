@@ -111,7 +111,7 @@ func (d *Decoder) templateHash(t Type, v Visitor) error {
 	if t == TypeHashTemplate || t == TypeHashTemplateRef {
 		return d.templateFields(names, v, d.str)
 	}
-	pack, err := d.blob()
+	pack, err := d.pack()
 	if err != nil {
 		return err
 	}

@@ -93,7 +93,7 @@ func getLong(b []byte, pos int) (str []byte, n int64, isInt bool) {
 }
 
 // backlenSize returns the size of the backlen (the trailing length field) for an entry of the given size. The sizes
-// 16383, 2097151 and 268435455 get one byte more than they need. Redis does the same, so this is part of the format.
+// 16383, 2097151 and 268435455 get one byte more than they need; see backlen.go.
 func backlenSize(size int) int {
 	switch {
 	case size <= 127:
