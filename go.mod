@@ -2,6 +2,9 @@ module vermilion
 
 go 1.27.0
 
+// OpenSSL accepts certificates with a negative serial number, and some public CAs have had one.
+godebug x509negativeserial=1
+
 require (
 	filippo.io/age v1.4.0
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0

@@ -631,6 +631,41 @@ func TestDiffTLSForeignKey(t *testing.T) {
 	}
 }
 
+// Go cannot load some files that OpenSSL can. The log then has the command that helps.
+func TestDiffTLSFilesOfOpenSSL(t *testing.T) {
+	if _, err := exec.LookPath("openssl"); err != nil {
+		t.Skip(err)
+	}
+	const create = "req -x509 -nodes -subj /CN=server -keyout plain.key -out c.crt -newkey "
+	const encrypt = create + "rsa:2048;pkcs8 -topk8 -in plain.key -passout pass:phrase -out c.key "
+	for script, remedy := range map[string]string{
+		create + "rsa-pss;pkey -in plain.key -out c.key": "openssl req",
+		encrypt + "-v1 PBE-SHA1-3DES":                    "openssl pkcs8",
+		encrypt + "-scrypt":                              "openssl pkcs8",
+		encrypt + ";x509 -in c.crt -trustout -out c.crt": "openssl x509",
+	} {
+		dir := t.TempDir()
+		for line := range strings.SplitSeq(script, ";") {
+			cmd := exec.Command("openssl", strings.Fields(line)...)
+			cmd.Dir = dir
+			if out, err := cmd.CombinedOutput(); err != nil {
+				t.Fatalf("openssl %s: %v\n%s", line, err, out)
+			}
+		}
+		args := []string{"--tls-cert-file", filepath.Join(dir, "c.crt"), "--tls-key-file", filepath.Join(dir, "c.key"),
+			"--tls-key-file-pass", "phrase", "--tls-auth-clients", "no", "--tls-ca-cert-dir", t.TempDir(),
+			"--tls-replication", "yes"}
+		oracle.Start(t, defaultReference(t), oracle.Options{Args: args})
+		s, err := oracle.Launch(oracle.Ours(t), dir, oracle.Options{Args: args})
+		if err == nil {
+			err = s.Stop()
+		}
+		if err == nil || !strings.Contains(err.Error(), remedy) {
+			t.Errorf("%s: got %v, want a refusal with %q", script, err, remedy)
+		}
+	}
+}
+
 // A single CONFIG SET can switch a port from TLS to plaintext, with the parameters in any order. Redis opens the new
 // listener before it closes the old one.
 func TestDiffPortsChangeHands(t *testing.T) {

@@ -1,10 +1,8 @@
 package tlsconf
 
 import (
-	"bytes"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"os"
@@ -64,7 +62,7 @@ func readPEM(file string) ([]byte, error) {
 func LoadKeyPair(certFile, keyFile, passphrase string) (tls.Certificate, error) {
 	cert, err := readPEM(certFile)
 	if err == nil {
-		err = checkCertificate(cert)
+		err = checkCertificate(certFile, cert)
 	}
 	if err != nil {
 		return tls.Certificate{}, &CertificateError{certFile, err}
@@ -72,6 +70,9 @@ func LoadKeyPair(certFile, keyFile, passphrase string) (tls.Certificate, error) 
 	key, err := readPEM(keyFile)
 	if err == nil {
 		key, err = decryptKey(key, passphrase)
+	}
+	if errors.Is(err, errKeyEncryption) {
+		err = conversion(err.Error(), "openssl pkcs8 -topk8 -v2 aes-256-cbc -in "+keyFile+" -out new.key")
 	}
 	if err != nil {
 		return tls.Certificate{}, &KeyError{keyFile, err}
@@ -83,82 +84,28 @@ func LoadKeyPair(certFile, keyFile, passphrase string) (tls.Certificate, error) 
 	return pair, nil
 }
 
-// checkCertificate returns an error unless the first certificate in a PEM file is valid.
-func checkCertificate(file []byte) error {
-	for {
-		var block *pem.Block
-		block, file = pem.Decode(file)
-		if block == nil {
-			return errors.New("no certificate in PEM")
-		}
-		if block.Type == "CERTIFICATE" {
-			_, err := x509.ParseCertificate(block.Bytes)
-			return err
-		}
-	}
-}
-
-// LoadCAs loads the CA certificates from a file and from all files in a directory. Files in the directory that hold no
-// certificates are ignored. file and dir may each be empty. If both are empty, LoadCAs returns a nil pool, which makes
-// crypto/x509 use the system roots.
-func LoadCAs(file, dir string) (*x509.CertPool, error) {
-	if file == "" && dir == "" {
-		return nil, nil
-	}
-	pool := x509.NewCertPool()
-	if file != "" {
-		text, err := readPEM(file)
-		if err == nil && !pool.AppendCertsFromPEM(text) {
-			err = fmt.Errorf("no certificate in the PEM file %s", file)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	if dir != "" {
-		names, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is well formed
-		for _, name := range names {
-			text, err := readPEM(name)
-			if err == nil {
-				pool.AppendCertsFromPEM(text)
-			} else if data, _ := os.ReadFile(name); bytes.Contains(data, []byte("-----BEGIN CERTIFICATE")) {
-				return nil, err // its CAs would be missing
-			}
-		}
-	}
-	return pool, nil
-}
-
-// firstToExpire returns the CA certificate that expires first, or nil. It reads the same files as LoadCAs.
-func firstToExpire(file, dir string) (first *x509.Certificate) {
-	files := []string{file}
-	if dir != "" {
-		names, _ := filepath.Glob(filepath.Join(dir, "*")) // the pattern is well formed
-		files = append(files, names...)
-	}
-	for _, name := range files {
-		text, _ := readPEM(name) // LoadCAs has already reported any error
-		for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
-			cert, err := x509.ParseCertificate(block.Bytes)
-			if err == nil && (first == nil || cert.NotAfter.Before(first.NotAfter)) {
-				first = cert
-			}
-		}
-	}
-	return first
-}
-
-// verifyServer returns a function that verifies a server's certificate chain against authorities, ignoring the host
-// name.
-func verifyServer(authorities *x509.CertPool) func(tls.ConnectionState) error {
-	return func(s tls.ConnectionState) error {
-		intermediates := x509.NewCertPool()
-		for _, cert := range s.PeerCertificates[1:] {
-			intermediates.AddCert(cert)
-		}
-		_, err := s.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: authorities, Intermediates: intermediates})
+// checkCertificate returns an error unless the first certificate in the text of a PEM file can be presented.
+func checkCertificate(file string, text []byte) error {
+	certs, err := parseCertificates(file, text)
+	switch {
+	case err != nil:
 		return err
+	case len(certs) == 0:
+		return errors.New("no certificate in PEM")
+	case certs[0].PublicKeyAlgorithm == x509.UnknownPublicKeyAlgorithm:
+		return unsupportedError("only RSA, ECDSA and Ed25519 keys are supported, and not RSA-PSS; have a new " +
+			"certificate issued for the request from: openssl req -newkey rsa:3072 -nodes -keyout new.key -out new.csr")
 	}
+	return nil
+}
+
+// unsupportedError describes a file that OpenSSL can use but Go cannot, with the remedy.
+type unsupportedError string
+
+func (e unsupportedError) Error() string { return string(e) }
+
+func conversion(problem, command string) error {
+	return unsupportedError(problem + "; convert the file with: " + command)
 }
 
 // FileVersions returns a fingerprint of the sizes and modification times of the files that o refers to. A different

@@ -33,6 +33,8 @@ func (e OptionError) Error() string { return string(e) }
 func fileError(text string, cause error) OptionError {
 	if path, ok := errors.AsType[*fs.PathError](cause); ok && !errors.Is(cause, fs.ErrNotExist) {
 		text += ": " + path.Error()
+	} else if unsupported, ok := errors.AsType[unsupportedError](cause); ok {
+		text += ": " + unsupported.Error()
 	}
 	return OptionError(text)
 }
@@ -40,25 +42,16 @@ func fileError(text string, cause error) OptionError {
 // Config reads the files and returns the TLS configuration for Secure. Any error is an OptionError.
 func (c *Client) Config() (*tls.Config, error) {
 	config := &tls.Config{ServerName: c.SNI, InsecureSkipVerify: true, DynamicRecordSizingDisabled: true}
-	verify := func(tls.ConnectionState) error { return nil }
-	if !c.Insecure {
-		authorities, err := LoadCAs(c.CACert, c.CACertDir)
-		if err != nil {
-			return nil, fileError("Invalid CA Certificate File/Directory", err)
-		}
-		if authorities != nil {
-			verify = verifyServer(authorities)
-		} else {
-			// Anyone can get a certificate from a public CA, so its signature proves nothing without the host name.
-			config.InsecureSkipVerify = false
-		}
+	cas, err := c.authorities()
+	if err != nil {
+		return nil, err
 	}
 	if c.Cert != "" || c.Key != "" {
 		key := c.Key
 		if key == "" {
 			key = c.Cert
 		}
-		pair, err := LoadKeyPair(c.Cert, key, "")
+		pair, err := cas.loadChain(c.Cert, key, "")
 		var badCert *CertificateError
 		switch {
 		case errors.As(err, &badCert):
@@ -68,7 +61,6 @@ func (c *Client) Config() (*tls.Config, error) {
 		}
 		config.Certificates = []tls.Certificate{pair}
 	}
-	var err error
 	if c.Ciphers != "" {
 		if config.CipherSuites, err = Ciphers(c.Ciphers); err != nil {
 			return nil, OptionError("Error while configuring ciphers")
@@ -84,9 +76,33 @@ func (c *Client) Config() (*tls.Config, error) {
 		if suites != nil && s.Version == tls.VersionTLS13 && !slices.Contains(suites, s.CipherSuite) {
 			return fmt.Errorf("the server chose %s", tls.CipherSuiteName(s.CipherSuite))
 		}
-		return verify(s)
+		return nil
+	}
+	switch {
+	case c.Insecure:
+	case c.CACert != "" || c.CACertDir != "":
+		cas.requireTrust(config, asServer)
+	default:
+		// Anyone can get a certificate from a public CA, so its signature proves nothing without the host name.
+		config.InsecureSkipVerify = false
 	}
 	return config, nil
+}
+
+// authorities loads the CAs that the options name. As in Redis, Insecure leaves them unread.
+func (c *Client) authorities() (*authorities, error) {
+	const invalid = "Invalid CA Certificate File/Directory"
+	if c.Insecure {
+		return new(authorities), nil
+	}
+	cas, err := loadAuthorities(c.CACert, c.CACertDir)
+	switch {
+	case err != nil:
+		return nil, fileError(invalid, err)
+	case len(cas.all) == 0 && len(cas.unlinked) != 0:
+		return nil, OptionError(invalid + ": " + cas.describeUnlinked())
+	}
+	return cas, nil
 }
 
 // Secure returns the client side of a TLS connection over conn, which leads to host. The handshake has not begun.

@@ -6,6 +6,7 @@
 //
 // As in Redis, certificates must be signed by a trusted CA, but host names are not verified, because servers are
 // usually addressed by IP. With tls-expected-peer-name, the certificates of other servers must have a configured name.
+// The rules of trust are OpenSSL's where those are stricter than Go's; see verify.go and ca_directory.go.
 //
 // # Differences from OpenSSL
 //

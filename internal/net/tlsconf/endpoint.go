@@ -67,42 +67,44 @@ func New(o *Options) (*Endpoint, error) {
 	if err := e.restrict(base, o); err != nil {
 		return nil, err
 	}
-	pair, err := LoadKeyPair(o.CertFile, o.KeyFile, o.KeyFilePass)
+	cas, caErr := loadAuthorities(o.CACertFile, o.CACertDir)
+	if caErr != nil {
+		cas = new(authorities) // Redis reports a fault of the certificate first
+	}
+	pair, err := cas.loadChain(o.CertFile, o.KeyFile, o.KeyFilePass)
 	if err != nil {
 		return nil, err
 	}
 	base.Certificates = []tls.Certificate{pair}
 	if o.AltCertFile != "" && o.AltKeyFile != "" {
-		pair, err := LoadKeyPair(o.AltCertFile, o.AltKeyFile, o.AltKeyFilePass)
+		pair, err := cas.loadChain(o.AltCertFile, o.AltKeyFile, o.AltKeyFilePass)
 		if err != nil {
 			return nil, err
 		}
 		base.Certificates = append(base.Certificates, pair)
 	}
-	authorities, err := LoadCAs(o.CACertFile, o.CACertDir)
-	if err != nil {
-		return nil, configError("Failed to configure CA certificate(s) file/directory: " + err.Error())
+	if caErr != nil {
+		return nil, configError("Failed to configure CA certificate(s) file/directory: " + caErr.Error())
 	}
-	if authorities == nil {
-		authorities = x509.NewCertPool() // trust no CA; nil would select the system roots
-	}
+	e.Warning = strings.TrimSpace(e.Warning + " " + cas.describeUnlinked())
 	if err := checkDHParams(o.DHParamsFile); err != nil {
 		return nil, err
 	}
 	modes := []tls.ClientAuthType{tls.NoClientCert, tls.VerifyClientCertIfGiven, tls.RequireAndVerifyClientCert}
 	for _, auth := range modes {
 		c := base.Clone()
-		c.ClientAuth, c.ClientCAs = auth, authorities
+		c.ClientAuth, c.ClientCAs = auth, poolOf(cas.all)
+		cas.requireTrust(c, asClient)
 		c.SessionTicketsDisabled = !o.SessionCaching
 		limitSessions(c, time.Duration(o.SessionCacheTimeoutSec)*time.Second)
 		e.accepting[auth] = c
 	}
-	if e.connecting, err = connecting(base, authorities, o); err != nil {
+	if e.connecting, err = connecting(base, cas, o); err != nil {
 		return nil, err
 	}
 	e.acceptingPeer = e.accepting[tls.RequireAndVerifyClientCert].Clone()
 	requirePeerName(e.acceptingPeer, o.ExpectedPeerName)
-	e.Certificates = [3]*x509.Certificate{pair.Leaf, nil, firstToExpire(o.CACertFile, o.CACertDir)}
+	e.Certificates = [3]*x509.Certificate{pair.Leaf, nil, cas.firstToExpire()}
 	if clientCert := e.connecting.Certificates[0].Leaf; clientCert != pair.Leaf {
 		e.Certificates[1] = clientCert
 	}
@@ -121,19 +123,13 @@ func (e *Endpoint) AcceptingPeer() *tls.Config { return e.acceptingPeer }
 func (e *Endpoint) Connecting() *tls.Config { return e.connecting }
 
 // connecting derives the configuration for outgoing connections from base.
-func connecting(base *tls.Config, authorities *x509.CertPool, o *Options) (*tls.Config, error) {
+func connecting(base *tls.Config, cas *authorities, o *Options) (*tls.Config, error) {
 	c := base.Clone()
 	c.InsecureSkipVerify = true // VerifyConnection verifies the chain, but not the host name
-	accepts, verify := c.VerifyConnection, verifyServer(authorities)
-	c.VerifyConnection = func(s tls.ConnectionState) error {
-		if err := accepts(s); err != nil {
-			return err
-		}
-		return verify(s)
-	}
+	cas.requireTrust(c, asServer)
 	requirePeerName(c, o.ExpectedPeerName)
 	if o.ClientCertFile != "" && o.ClientKeyFile != "" {
-		pair, err := LoadKeyPair(o.ClientCertFile, o.ClientKeyFile, o.ClientKeyFilePass)
+		pair, err := cas.loadChain(o.ClientCertFile, o.ClientKeyFile, o.ClientKeyFilePass)
 		if err != nil {
 			return nil, err
 		}

@@ -20,9 +20,10 @@ import (
 )
 
 var (
-	errPassphrase   = errors.New("the passphrase is missing or wrong")
-	errEncryptedKey = errors.New("damaged encrypted key")
-	errLegacyKey    = errors.New("FIPS 140-only mode does not allow the legacy encryption of keys; use PKCS #8")
+	errPassphrase    = errors.New("the passphrase is missing or wrong")
+	errEncryptedKey  = errors.New("damaged encrypted key")
+	errKeyEncryption = errors.New("the encryption of the key is not supported")
+	errLegacyKey     = errors.New("FIPS 140-only mode does not allow the legacy encryption of keys; use PKCS #8")
 )
 
 // decryptKey returns a PEM file with its private key decrypted. It supports legacy OpenSSL encryption (a DEK-Info
@@ -104,14 +105,14 @@ func decryptPKCS8(der, passphrase []byte) ([]byte, error) {
 		return nil, errEncryptedKey
 	}
 	if id := key.Algorithm.Algorithm.String(); id != oidPBES2 {
-		return nil, fmt.Errorf("unsupported key encryption scheme %s", id)
+		return nil, fmt.Errorf("%w (scheme %s)", errKeyEncryption, id)
 	}
 	if _, err := asn1.Unmarshal(key.Algorithm.Parameters.FullBytes, &scheme); err != nil {
 		return nil, errEncryptedKey
 	}
 	var derive pbkdf2Params
 	if id := scheme.Derivation.Algorithm.String(); id != oidPBKDF2 {
-		return nil, fmt.Errorf("unsupported key derivation function %s", id)
+		return nil, fmt.Errorf("%w (key derivation %s)", errKeyEncryption, id)
 	}
 	if _, err := asn1.Unmarshal(scheme.Derivation.Parameters.FullBytes, &derive); err != nil {
 		return nil, errEncryptedKey
@@ -120,7 +121,7 @@ func decryptPKCS8(der, passphrase []byte) ([]byte, error) {
 	newHash, hashKnown := hashes[derive.Hash.Algorithm.String()]
 	blockCipher, cipherKnown := blockCiphers[scheme.Encryption.Algorithm.String()]
 	if !hashKnown || !cipherKnown {
-		return nil, fmt.Errorf("unsupported key encryption cipher %s", scheme.Encryption.Algorithm)
+		return nil, fmt.Errorf("%w (cipher %s)", errKeyEncryption, scheme.Encryption.Algorithm)
 	}
 	if _, err := asn1.Unmarshal(scheme.Encryption.Parameters.FullBytes, &iv); err != nil {
 		return nil, errEncryptedKey

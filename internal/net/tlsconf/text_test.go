@@ -43,12 +43,12 @@ func TestFilesAsSaved(t *testing.T) {
 		if err := os.WriteFile(path, []byte(bundle), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		both, err := LoadCAs(path, "")
+		both, err := LoadCAs(path)
 		if err != nil {
 			t.Fatal(err)
 		}
 		texttest.Check(t, bundle, "true", func(path string) (string, error) {
-			pool, err := LoadCAs(path, "")
+			pool, err := LoadCAs(path)
 			return fmt.Sprint(both.Equal(pool)), err
 		})
 	})
@@ -62,7 +62,7 @@ func TestNoCAIsSkipped(t *testing.T) {
 		"joins two PEM blocks":  ca + strings.TrimSpace(ca) + ca,
 	} {
 		dir := t.TempDir()
-		path := filepath.Join(dir, "bundle.pem")
+		path := filepath.Join(dir, "f20e0b1e.0")
 		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 			t.Fatal(err)
 		}

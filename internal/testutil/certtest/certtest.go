@@ -20,7 +20,7 @@ import (
 
 // Authority is a certificate authority (CA).
 type Authority struct {
-	Dir  string // directory that contains only the CA certificate
+	Dir  string // directory that contains only the CA certificate, and its hash link
 	File string // path of the CA certificate
 
 	tb   testing.TB
@@ -39,6 +39,10 @@ func NewAuthority(tb testing.TB) *Authority {
 	a.cert.IsCA, a.cert.KeyUsage = true, x509.KeyUsageCertSign
 	a.File = filepath.Join(a.Dir, "ca.crt")
 	a.write(a.File, "CERTIFICATE", a.sign(a.cert, a.key))
+	// "openssl x509 -subject_hash" prints that name.
+	if err := os.Symlink("ca.crt", filepath.Join(a.Dir, "f20e0b1e.0")); err != nil {
+		tb.Fatal(err)
+	}
 	return a
 }
 

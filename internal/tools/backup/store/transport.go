@@ -56,7 +56,7 @@ func (t *bundleTransport) current() (*http.Transport, error) {
 		return t.transport, nil
 	}
 	next := t.transport.Clone()
-	if next.TLSClientConfig.RootCAs, err = tlsconf.LoadCAs(t.path, ""); err != nil {
+	if next.TLSClientConfig.RootCAs, err = tlsconf.LoadCAs(t.path); err != nil {
 		return nil, fmt.Errorf("AWS_CA_BUNDLE: %w", err)
 	}
 	t.transport.CloseIdleConnections()
