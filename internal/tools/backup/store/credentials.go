@@ -59,13 +59,18 @@ func findCredentials(cc *credentials.CredContext) (credentials.Provider, string,
 		return env, "the environment", value, err
 	}
 
-	file := &credentials.FileAWSCredentials{Profile: cmp.Or(os.Getenv("AWS_PROFILE"), "default")}
-	exists, err := checkProfile(file.Profile)
-	if exists && err == nil {
+	name := cmp.Or(os.Getenv("AWS_PROFILE"), "default")
+	profile, err := readProfile(name)
+	var file credentials.Provider = &credentials.FileAWSCredentials{Profile: name}
+	hasPrecedence := profile["aws_access_key_id"]+profile["aws_secret_access_key"]+profile["sso_role_name"] != ""
+	if line := profile["credential_process"]; line != "" && !hasPrecedence {
+		file = &processCredentials{line: line}
+	}
+	if profile != nil && err == nil {
 		value, err = file.RetrieveWithCredContext(cc)
 	}
 	if err != nil || value.AccessKeyID != "" {
-		return file, fmt.Sprintf("the profile %q", file.Profile), value, err
+		return file, fmt.Sprintf("the profile %q", name), value, err
 	}
 
 	role := &credentials.IAM{Client: &http.Client{Timeout: 5 * time.Second}}
@@ -78,9 +83,11 @@ func findCredentials(cc *credentials.CredContext) (credentials.Provider, string,
 	return role, "the role of the pod, container or instance", value, err
 }
 
-// checkProfile reports whether the shared files have a profile. It returns an error for a profile that is asked for but
-// missing, and for one that assumes a role, which the library would ignore.
-func checkProfile(name string) (exists bool, err error) {
+// readProfile returns the settings of a profile in the shared files, or nil if they lack it. It returns an error for a
+// profile that is asked for but missing, and for one that assumes a role, which the library would ignore.
+func readProfile(name string) (profile map[string]string, err error) {
+	// Quotes, "#" and ";" can be a part of a command line.
+	options := ini.LoadOptions{PreserveSurroundedQuote: true, SpaceBeforeInlineComment: true}
 	home, _ := os.UserHomeDir() // without one, only the variables name files
 	for _, f := range [][2]string{{"AWS_CONFIG_FILE", "config"}, {"AWS_SHARED_CREDENTIALS_FILE", "credentials"}} {
 		path := os.Getenv(f[0])
@@ -88,27 +95,32 @@ func checkProfile(name string) (exists bool, err error) {
 		if isDefault && home == "" {
 			continue
 		}
-		file, err := ini.Load(cmp.Or(path, filepath.Join(home, ".aws", f[1])))
+		file, err := ini.LoadSources(options, cmp.Or(path, filepath.Join(home, ".aws", f[1])))
 		// The unit of a service may hide the home directories.
 		if errors.Is(err, fs.ErrNotExist) || (isDefault && errors.Is(err, fs.ErrPermission)) {
 			continue
 		}
 		if _, isUnreadable := errors.AsType[*fs.PathError](err); isUnreadable {
-			return false, err
+			return nil, err
 		}
 		if err != nil { // the parser's message would quote the line, which may have a secret
-			return false, fmt.Errorf("the %s file is malformed", f[1])
+			return nil, fmt.Errorf("the %s file is malformed", f[1])
 		}
-		for _, section := range []string{name, "profile " + name} {
-			profile, err := file.GetSection(section)
-			exists = exists || err == nil
-			if err == nil && profile.HasKey("role_arn") {
-				return true, errors.New("role_arn is not supported; use credential_process, or the role of the machine")
+		for _, title := range []string{name, "profile " + name} {
+			if section, err := file.GetSection(title); err == nil {
+				earlier := profile
+				profile = section.KeysHash()
+				for key, value := range earlier {
+					profile[key] = cmp.Or(profile[key], value)
+				}
 			}
 		}
 	}
-	if !exists && os.Getenv("AWS_PROFILE") != "" {
-		return false, errors.New("AWS_PROFILE names it, but no readable file has it")
+	if _, assumesRole := profile["role_arn"]; assumesRole {
+		return nil, errors.New("role_arn is not supported; use credential_process, or the role of the machine")
 	}
-	return exists, nil
+	if profile == nil && os.Getenv("AWS_PROFILE") != "" {
+		return nil, errors.New("AWS_PROFILE names it, but no readable file has it")
+	}
+	return profile, nil
 }

@@ -84,3 +84,16 @@ func TestBundleIsReadAgain(t *testing.T) {
 	must(t, os.WriteFile(bundle, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
 	must(t, s.Delete(t.Context(), "a"))
 }
+
+func TestCredentialProcessWithQuotes(t *testing.T) {
+	dir := filepath.Join(t.TempDir(), "my tools")
+	must(t, os.Mkdir(dir, 0o700))
+	script, config := filepath.Join(dir, "keys"), filepath.Join(dir, "config")
+	must(t, os.WriteFile(script, []byte(`test "$1" = "a b;c" && echo '{"Version": 1, "AccessKeyId": "`+
+		s3test.FakeKey+`", "SecretAccessKey": "x"}'`), 0o600))
+	must(t, os.WriteFile(config, []byte(`[default]`+"\n"+`credential_process = "sh" "`+script+`" "a b;c"`), 0o600))
+	fake := s3test.StartFake(t, s3test.Rules{})
+	setEnv(t, fake.Env...)
+	setEnv(t, append(withoutKeys, "AWS_CONFIG_FILE="+config)...)
+	must(t, open(t, fake.URL).Put(t.Context(), "a", strings.NewReader("x")))
+}

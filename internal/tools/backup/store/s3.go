@@ -70,7 +70,14 @@ func openS3(path string) (Store, error) {
 	if err != nil {
 		return nil, fmt.Errorf("S3 endpoint %s: %w", address, err)
 	}
+	s.core.SetS3EnableDualstack(wantsDualStack(endpoint.Host))
 	return s, nil
+}
+
+// wantsDualStack reports whether the user has asked for Amazon's dual-stack hosts. The library would otherwise put them
+// in place of the given one, and a private network may not resolve them.
+func wantsDualStack(host string) bool {
+	return strings.Contains(host, ".dualstack.") || strings.EqualFold(os.Getenv("AWS_USE_DUALSTACK_ENDPOINT"), "true")
 }
 
 // describe adds the operation and the object to an error.

@@ -115,3 +115,14 @@ func TestAddressingStyle(t *testing.T) {
 	_, err = Open(fake.URL)
 	wantError(t, err, "expected auto, path or virtual")
 }
+
+func TestDualStackOnlyOnRequest(t *testing.T) {
+	t.Setenv("AWS_USE_DUALSTACK_ENDPOINT", "")
+	if wantsDualStack("s3.eu-west-1.example") || !wantsDualStack("s3.dualstack.eu-west-1.example") {
+		t.Error("the host is not used as given")
+	}
+	t.Setenv("AWS_USE_DUALSTACK_ENDPOINT", "true")
+	if !wantsDualStack("s3.eu-west-1.example") {
+		t.Error("the variable has no effect")
+	}
+}
