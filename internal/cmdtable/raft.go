@@ -20,6 +20,9 @@ var raftRows = []*Row{
 		Complexity: "O(N), N users"},
 	{Name: "raft|diff", Arity: -2, Syntax: "[item...]", Flags: raftFlags | Admin | NoMulti,
 		Since: "8.8.0", Summary: "Show what RAFT APPLY would change", Complexity: "O(N), N users"},
+	{Name: "raft|dissolve", Arity: 2, Flags: raftFlags&^(AllowBusy|Loading) | Admin | NoMulti, Lock: LockWorld,
+		Since: "8.8.0", Summary: "Turn the only node of a group into a single server, and shut it down",
+		Complexity: "O(N), N keys"},
 	{Name: "raft|help", Arity: 2, Flags: raftFlags,
 		Since: "8.8.0", Summary: "List the subcommands of RAFT", Complexity: "O(1)"},
 	// Its reply waits for the commit, so that it shows no label that a failover could take back.
@@ -28,7 +31,7 @@ var raftRows = []*Row{
 	{Name: "raft|recover", Arity: -2, Syntax: "[group-name]", Flags: raftFlags | Admin | NoMulti,
 		Since: "8.8.0", Summary: "Rebuild a group that has no majority or no intact data, which may lose writes",
 		Complexity: "O(1)"},
-	{Name: "raft|remove", Arity: 3, Syntax: "address", Flags: raftFlags | Admin | NoMulti,
+	{Name: "raft|remove", Arity: -3, Syntax: "address [FORCE]", Flags: raftFlags | Admin | NoMulti,
 		Since: "8.8.0", Summary: "Remove the node at host:port from the group", Complexity: "O(1)"},
 	{Name: "raft|resolve", Arity: 3, Syntax: "address", Flags: raftFlags | Admin | NoMulti,
 		Since: "8.8.0", Summary: "End a dispute by giving all nodes the data of the node at host:port",

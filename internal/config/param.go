@@ -42,8 +42,8 @@ const (
 	MultiArg    // takes several words
 	Volatile    // OnChange hooks run even if the value is unchanged, so that the file it names is reloaded
 	Debug       // included in crash reports
-	// Group marks a parameter that belongs to a Raft group as a whole, because it affects the replies to clients. All
-	// other parameters belong to each node.
+	// Group marks a parameter that belongs to a Raft group as a whole, because it affects the replies to clients, or
+	// what is recorded about them. All other parameters belong to each node.
 	Group
 	uncompared
 

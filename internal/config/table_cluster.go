@@ -40,8 +40,9 @@ func (c *Config) replicationParams() []*Param {
 		yesNo("repl-hold-writes", Extra, &c.ReplHoldWrites, true),
 		enum("repl-rollback-protection", Extra,
 			&c.ReplRollbackProtection, rollbackProtectionNames, RollbackProtectionYes),
-		integer("min-replicas-to-write", 0, &c.MinReplicasToWrite, 0, math.MaxInt32, 0).alias("min-slaves-to-write"),
-		integer("min-replicas-max-lag", 0, &c.MinReplicasMaxLag, 0, math.MaxInt32, 10).alias("min-slaves-max-lag"),
+		integer("min-replicas-to-write", Group, &c.MinReplicasToWrite, 0, math.MaxInt32, 0).
+			alias("min-slaves-to-write"),
+		integer("min-replicas-max-lag", Group, &c.MinReplicasMaxLag, 0, math.MaxInt32, 10).alias("min-slaves-max-lag"),
 	}
 }
 

@@ -121,33 +121,33 @@ func (c *Config) loggingParams() []*Param {
 		yesNo("enable-debug-assert", Hidden|ValkeyOnly|Immutable, &c.EnableDebugAssert, false),
 		text("debug-context", Hidden|ValkeyOnly|Debug, &c.DebugContext, ""),
 		integer("watchdog-period", Hidden, &c.WatchdogPeriod, 0, math.MaxInt32, 0),
-		integer("latency-monitor-threshold", 0, &c.LatencyMonitorThreshold, 0, math.MaxInt64, 0),
-		yesNo("latency-tracking", 0, &c.LatencyTracking, true),
-		special("latency-tracking-info-percentiles", MultiArg, percentilesValue{c}),
+		integer("latency-monitor-threshold", Group, &c.LatencyMonitorThreshold, 0, math.MaxInt64, 0),
+		yesNo("latency-tracking", Group, &c.LatencyTracking, true),
+		special("latency-tracking-info-percentiles", MultiArg|Group, percentilesValue{c}),
 		yesNo("key-memory-histograms", RedisOnly, &c.KeyMemoryHistograms, false),
 		yesNo("stream-stats", Provisional, &c.StreamStats, false),
-		integer("hotkeys-top-k", Provisional, &c.HotkeysTopK, 0, 1000, 0),
-		integer("hotkeys-sampling-percentage", Provisional, &c.HotkeysSamplingPercentage, 1, 100, 1),
-		integer("hotkeys-window-seconds", Provisional, &c.HotkeysWindowSeconds, 1, 300, 1),
+		integer("hotkeys-top-k", Provisional|Group, &c.HotkeysTopK, 0, 1000, 0),
+		integer("hotkeys-sampling-percentage", Provisional|Group, &c.HotkeysSamplingPercentage, 1, 100, 1),
+		integer("hotkeys-window-seconds", Provisional|Group, &c.HotkeysWindowSeconds, 1, 300, 1),
 	}
 }
 
 func (c *Config) commandLogParams() []*Param {
 	return []*Param{
-		integer("slowlog-log-slower-than", 0, &c.SlowlogLogSlowerThan, -1, math.MaxInt64, 10000).
+		integer("slowlog-log-slower-than", Group, &c.SlowlogLogSlowerThan, -1, math.MaxInt64, 10000).
 			valkeyName("commandlog-execution-slower-than"),
-		integer("slowlog-max-len", 0, &c.SlowlogMaxLen, 0, math.MaxInt64, 128).
+		integer("slowlog-max-len", Group, &c.SlowlogMaxLen, 0, math.MaxInt64, 128).
 			valkeyName("commandlog-slow-execution-max-len"),
-		integer("slowlog-entry-max-argc", RedisOnly, &c.SlowlogEntryMaxArgc, 2, math.MaxInt32, 32),
-		integer("slowlog-entry-max-string-len", RedisOnly, &c.SlowlogEntryMaxStringLen, 1, math.MaxInt64, 128),
-		yesNo("off-cpu-tracking", Provisional, &c.OffCpuTracking, false),
-		integer("commandlog-request-larger-than", ValkeyOnly,
+		integer("slowlog-entry-max-argc", RedisOnly|Group, &c.SlowlogEntryMaxArgc, 2, math.MaxInt32, 32),
+		integer("slowlog-entry-max-string-len", RedisOnly|Group, &c.SlowlogEntryMaxStringLen, 1, math.MaxInt64, 128),
+		yesNo("off-cpu-tracking", Provisional|Group, &c.OffCpuTracking, false),
+		integer("commandlog-request-larger-than", ValkeyOnly|Group,
 			&c.CommandlogRequestLargerThan, -1, math.MaxInt64, 1024*1024),
-		integer("commandlog-large-request-max-len", ValkeyOnly,
+		integer("commandlog-large-request-max-len", ValkeyOnly|Group,
 			&c.CommandlogLargeRequestMaxLen, 0, math.MaxInt64, 128),
-		integer("commandlog-reply-larger-than", ValkeyOnly,
+		integer("commandlog-reply-larger-than", ValkeyOnly|Group,
 			&c.CommandlogReplyLargerThan, -1, math.MaxInt64, 1024*1024),
-		integer("commandlog-large-reply-max-len", ValkeyOnly,
+		integer("commandlog-large-reply-max-len", ValkeyOnly|Group,
 			&c.CommandlogLargeReplyMaxLen, 0, math.MaxInt64, 128),
 	}
 }

@@ -50,6 +50,9 @@ func (db *DB) Lookup(w *Worker, k Key, flags LookupFlags) entry.Entry {
 	if e.IsNil() {
 		if flags&NoStats == 0 {
 			w.Stats.Misses++
+			if db.isCache() {
+				w.Stats.CacheMisses++
+			}
 		}
 		if flags&NoNotify == 0 {
 			w.Notify(config.NotifyKeyMiss, "keymiss", db, k.Name)
@@ -58,6 +61,9 @@ func (db *DB) Lookup(w *Worker, k Key, flags LookupFlags) entry.Entry {
 	}
 	if flags&NoStats == 0 {
 		w.Stats.Hits++
+		if db.isCache() {
+			w.Stats.CacheHits++
+		}
 	}
 	if flags&NoTouch == 0 && !w.s.lrm {
 		w.touch(e)
@@ -70,6 +76,8 @@ func (db *DB) Lookup(w *Worker, k Key, flags LookupFlags) entry.Entry {
 	}
 	return e
 }
+
+func (db *DB) isCache() bool { return db.s.cfg.HasCaches() && !db.s.cfg.Protects(db.Index) }
 
 // Write returns k's entry for modification in place, after letting any running snapshot capture the old value. The
 // entry is nil if the key does not exist or has expired.

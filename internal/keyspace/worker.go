@@ -102,6 +102,8 @@ type Stats struct {
 	LazyFreed            int64
 	ActiveExpireNs       int64
 
+	CacheHits, CacheMisses int64 // the parts of Hits and Misses that are in cache databases
+
 	ExpiredElements       int64 // expired elements removed, such as hash fields
 	ExpiredElementsActive int64 // the part of ExpiredElements that the active expire cycle removed
 
@@ -127,6 +129,8 @@ type Stats struct {
 func (s *Stats) Add(o *Stats) {
 	s.Hits += o.Hits
 	s.Misses += o.Misses
+	s.CacheHits += o.CacheHits
+	s.CacheMisses += o.CacheMisses
 	s.Expired += o.Expired
 	s.ExpiredActive += o.ExpiredActive
 	s.ExpireTimeCapReached += o.ExpireTimeCapReached

@@ -106,8 +106,9 @@ func New(cfg *config.Config, log *logfile.Logger) (*Server, error) {
 		s.group = raftnode.New(e, raftnode.Subsystems{
 			Broker: s.broker, Scripts: s.scripts, Persist: s.persist,
 			Replicas: s.masterRole, SetLeaderLink: s.replicaRole.SetLeaderLink, Clients: s.admin,
-			Indexes: s.search.Indexes, CloseCursors: s.search.CloseCursors,
+			Indexes: s.search.Indexes, CloseCursors: s.search.CloseCursors, ConfigFile: s.admin,
 		})
+		e.Bind(map[string]engine.Handler{"raft|dissolve": s.raftDissolve})
 		s.shard = raftcluster.New(e, raftcluster.Subsystems{
 			Group: s.group, Mover: s.slotMigration, Broker: s.broker, Scripts: s.scripts, Indexes: s.search.Indexes,
 			Caches: s.tracking,
@@ -136,6 +137,7 @@ func (srv *Server) chooseDurability() {
 		srv.Changes.Committer = g.Committer()
 		srv.masterRole.TakeOver = g.TakeOver
 		srv.masterRole.CountFollowers = g.CountFollowers
+		srv.masterRole.CountReachable = g.CountReachable
 		srv.HoldReplies(true) // reads the end of the log, so the Committer must be set
 		if !srv.Cfg.RaftLeaseReads {
 			srv.HoldEveryReply()

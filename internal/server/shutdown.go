@@ -169,16 +169,29 @@ func (srv *Server) prepareShutdown(w *keyspace.Worker, f config.ShutdownFlags) b
 
 // finishShutdown is the second half of prepareShutdown, after the wait for replicas.
 func (srv *Server) finishShutdown(w *keyspace.Worker, f config.ShutdownFlags) bool {
+	return srv.finishShutdownWith(w, f, exitSteps{afterSave: func() bool { return true }, beforeExit: func() {}})
+}
+
+// exitSteps are what a caller adds to a shutdown.
+type exitSteps struct {
+	afterSave  func() bool // runs under the gate, and reports whether the process may exit
+	beforeExit func()      // runs outside the gate
+}
+
+func (srv *Server) finishShutdownWith(w *keyspace.Worker, f config.ShutdownFlags, steps exitSteps) bool {
 	if srv.persist.Incomplete() || srv.Cfg.Sentinel { // do not overwrite the RDB file with partial or empty data
 		f = f&^config.ShutdownSave | config.ShutdownNosave
 	}
 	srv.logReplicas()
-	mayExit := srv.isSafeToLeaveCluster(f) && srv.persistBeforeExit(w, f)
+	mayExit := srv.isSafeToLeaveCluster(f) && srv.persistBeforeExit(w, f) && steps.afterSave()
 	if !mayExit && f&config.ShutdownForce == 0 {
 		srv.Log.Warningf("Errors trying to shut down the server. Check the logs for more information.")
 		return false
 	}
 	srv.Lifecycle.Exiting.Store(true)
+	if srv.group != nil {
+		srv.group.RecordUnapplied()
+	}
 	srv.persist.ShutdownBackup()
 	// A server without persistence loses its data as in a crash, unless an operator has said what to keep.
 	isDeliberate := srv.persist.PersistenceEnabled() || f&(config.ShutdownSave|config.ShutdownNosave) != 0
@@ -192,6 +205,7 @@ func (srv *Server) finishShutdown(w *keyspace.Worker, f config.ShutdownFlags) bo
 		go func() {
 			defer crash.Guard()
 			awaitFailover()
+			steps.beforeExit()
 			srv.admin.AwaitFiles()
 			srv.Exit()
 		}()

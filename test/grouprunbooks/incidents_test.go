@@ -32,7 +32,6 @@ var incidentRunbooks = []runbook{{
 		onEach("d", "start", inOrder(asNodeOf("orders", "bcd"), (*machine).start)),
 		command("RAFT ADD d:6379", leader("bc")),
 		waitForHealth("bcd"),
-		commandOnEach("bc", "CONFIG REWRITE"),
 	),
 	wrong:  []target{follower("bc"), node("d")},
 	groups: []string{"bcd"},

@@ -48,7 +48,6 @@ var maintenanceRunbooks = []runbook{{
 		command("RAFT ADD d:6379", leader("abc")),
 		command("RAFT ADD e:6379", leader("abc")),
 		waitForHealth("abcde"),
-		commandOnEach("abc", "CONFIG REWRITE"),
 		loseDisk("b"),
 	),
 	wrong:  []target{node("c"), node("d")},
@@ -65,7 +64,6 @@ var maintenanceRunbooks = []runbook{{
 		command("RAFT REMOVE e:6379", leader("abcde")),
 		waitForHealth("abc"),
 		onEach("de", "stop and empty", (*machine).empty),
-		commandOnEach("abc", "CONFIG REWRITE"),
 		loseDisk("b"),
 	),
 	wrong:  []target{follower("abc"), node("d")},
@@ -83,7 +81,6 @@ var maintenanceRunbooks = []runbook{{
 		wait("d votes", wantOnAll("d", reportWith, "raft_role:follower", "INFO raft")),
 		command("RAFT REMOVE a:6379", leader("abcd")),
 		onEach("a", "stop and empty", (*machine).empty),
-		commandOnEach("bc", "CONFIG REWRITE"),
 	),
 	wrong:  []target{follower("bc"), node("d")},
 	groups: []string{"bcd"},
@@ -122,7 +119,7 @@ var maintenanceRunbooks = []runbook{{
 		s.each("x", asNodeOf("orders", "abc"))
 		s.announce("x")
 	},
-	steps:  steps(moveNodes("a", "x", "xbc"), waitForHealth("xbc"), commandOnEach("bc", "CONFIG REWRITE")),
+	steps:  steps(moveNodes("a", "x", "xbc"), waitForHealth("xbc")),
 	wrong:  []target{node("x")},
 	groups: []string{"xbc"},
 }, {
@@ -163,13 +160,10 @@ func moveNodes(from, to, group string) []step {
 	)
 }
 
-// dropConfirmation returns the step that removes raft-move-to from the files of some machines.
+// dropConfirmation returns the step that waits until some machines have removed raft-move-to from their files.
 func dropConfirmation(names string) step {
-	return wait("CONFIG REWRITE has removed raft-move-to", func(s *site) error {
+	return wait("raft-move-to is gone", func(s *site) error {
 		for _, m := range s.machines(names) {
-			if err := m.send("CONFIG", "REWRITE"); err != nil {
-				return err
-			}
 			if strings.Contains(m.config(), "raft-move-to") {
 				return errors.New(m.Name + " still has it")
 			}

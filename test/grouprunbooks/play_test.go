@@ -39,7 +39,7 @@ type runbook struct {
 
 var runbooks = slices.Concat(
 	setupRunbooks, maintenanceRunbooks, settingsRunbooks, incidentRunbooks, clusterRunbooks, shardIncidentRunbooks,
-	copyRunbooks, standbyRunbooks,
+	copyRunbooks, standbyRunbooks, growthRunbooks,
 )
 
 // A mistake is a way to get a step wrong.

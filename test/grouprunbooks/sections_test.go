@@ -32,9 +32,6 @@ var withoutRunbook = []string{
 	// These only combine other runbooks. See also test/durable.
 	recovery + "Five voters over three sites", recovery + "A backup in another region",
 
-	// redis-migrate does not run in the simulated world. See test/migrate.
-	operations + "From a running server",
-
 	// It needs the files of earlier programs. See test/compatibility.
 	operations + "Convert a group from log format 1, 2 or 3",
 }
@@ -84,7 +81,7 @@ func TestWarningsAreDocumented(t *testing.T) {
 	for _, r := range runbooks {
 		for _, st := range r.steps {
 			warns := func(section string) bool { return strings.Contains(sections[section], st.warning) }
-			if !slices.ContainsFunc(r.sections, warns) {
+			if st.warning != "" && !slices.ContainsFunc(r.sections, warns) {
 				t.Errorf("none of %q says %q", r.sections, st.warning)
 			}
 		}

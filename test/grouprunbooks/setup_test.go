@@ -1,17 +1,12 @@
 package grouprunbooks
 
 import (
-	"errors"
 	"fmt"
-	"path"
 	"strconv"
 	"strings"
-	"time"
-
-	"vermilion/test/world"
 )
 
-// setupRunbooks found a group, or end one.
+// setupRunbooks found a group.
 var setupRunbooks = []runbook{{
 	name:     "found a group",
 	sections: []string{operations + "systemd"},
@@ -73,59 +68,7 @@ var setupRunbooks = []runbook{{
 	),
 	groups: []string{"abc"},
 	goal:   wantOnAll("abc", exactly, "0", "EXISTS mistake"),
-}, {
-	name:     "return to a single server",
-	sections: []string{operations + "Return to a single server"},
-	scene: func(s *site) {
-		healthyGroup(s)
-		s.must(s.machine("a").send("SAVE")) // an old backup
-		time.Sleep(time.Second)
-	},
-	steps: steps(
-		action("stop the applications", target{}, pauseApplication),
-		onEach("bc", "stop", (*machine).stop),
-		wait("a knows no leader", func(s *site) error {
-			if s.machine("a").status("leader") != "" {
-				return errNotYet
-			}
-			return nil
-		}),
-		action("save, stop and move raft-dir away on", node("a"), func(_ *site, m *machine) error {
-			if _, err := m.doLocally("SAVE"); err != nil {
-				return err
-			}
-			m.Stop()
-			return m.moveAway("raft")
-		}),
-		onEach("a", "remove the raft- lines on", func(m *machine) error {
-			m.unconfigure("raft-")
-			m.configure("appendonly yes")
-			return nil
-		}),
-		onEach("a", "start", (*machine).restart),
-		action("start the applications", target{}, resumeApplication),
-	),
-	remedy:      returnToGroup,
-	beginsAgain: true,
-	goal: allOf(wantOnAll("a", exactly, "appendonly yes", "CONFIG GET appendonly"), func(s *site) error {
-		if s.machine("a").info()["raft_role"] != "" {
-			return errors.New("a is still in the group")
-		}
-		return nil
-	}),
 }}
-
-// returnToGroup undoes the steps that lead to a single server.
-func returnToGroup(s *site) {
-	a := s.machine("a")
-	s.must(a.stop())
-	for _, aside := range a.Glob("raft.*") {
-		_ = a.moveAway("raft") // there is one only if the node has been started since
-		s.must(a.Disk().Rename(path.Join(world.Dir, aside), path.Join(world.Dir, "raft")))
-	}
-	a.unconfigure("appendonly")
-	s.startGroup("orders", "abc")
-}
 
 func pauseApplication(s *site, _ *machine) error {
 	s.app.setPaused(true)

@@ -23,7 +23,6 @@ var standbyRunbooks = []runbook{{
 		command("RAFT ADD y:6379 STANDBY", leader("abc")),
 		command("RAFT ADD z:6379 STANDBY", leader("abc")),
 		wait("the standbys are ready", hasStandbys("abc", "xyz")),
-		rewriteConfigs("abc"),
 	),
 	wrong:  []target{follower("abc"), node("x")},
 	groups: []string{"abc"},
@@ -41,7 +40,7 @@ var standbyRunbooks = []runbook{{
 	name:     "switch",
 	sections: []string{recovery + "Switch to the other site"},
 	scene:    twoRegions,
-	steps:    steps(command("RAFT SWITCH x:6379", leader("abcxyz")), rewriteConfigs("abcxyz"), loseDisk("b")),
+	steps:    steps(command("RAFT SWITCH x:6379", leader("abcxyz")), loseDisk("b")),
 	wrong:    []target{node("a"), node("b"), node("x")},
 	groups:   []string{"xyz"},
 	goal:     hasStandbys("xyz", "abc"),
@@ -53,7 +52,6 @@ var standbyRunbooks = []runbook{{
 		keepAway("abc").withWarning("can both be live after a forced switch"),
 		recoverGroup("orders", "x"),
 		waitForHealth("xyz"),
-		rewriteConfigs("xyz"),
 		returnIfAble("abc"),
 		command("RAFT REMOVE a:6379", leader("xyz")),
 		command("RAFT REMOVE b:6379", leader("xyz")),
@@ -106,7 +104,6 @@ var standbyRunbooks = []runbook{{
 		onEach("x", "move raft-dir away on", (*machine).empty),
 		onAll("yz", "move raft-dir away on", (*machine).empty),
 		onAll("xyz", "start", (*machine).start),
-		rewriteConfigs("xyz"),
 	),
 	beginsAgain: true,
 	groups:      []string{"abc"},
@@ -176,11 +173,7 @@ func loseMainSite(s *site) {
 func (s *site) recoverAtX() {
 	s.must(s.await(func() error { return s.machine("x").send("RAFT", "RECOVER", "orders") }))
 	s.must(s.await(func() error { return s.checkHealth("xyz") }))
-	s.must(rewriteConfigs("xyz").do(s, nil))
-}
-
-func rewriteConfigs(names string) step {
-	return onAll(names, "CONFIG REWRITE on", func(m *machine) error { return m.send("CONFIG", "REWRITE") })
+	time.Sleep(2 * time.Second) // the nodes rewrite their files
 }
 
 // recoverCopyOf returns the steps that start a copy of one node on the machine w.

@@ -29,6 +29,7 @@ var specs = sync.OnceValue(func() map[string]metricSpec {
 		{expiryStreamCounters, "vermilion_", metricSpec{kind: Counter}},
 		{replicationGauges, "vermilion_", metricSpec{kind: Gauge}},
 		{cacheGauges, "vermilion_", metricSpec{kind: Gauge}},
+		{cacheCounters, "vermilion_", metricSpec{kind: Counter}},
 		{journalGauges, "vermilion_", metricSpec{kind: Gauge}},
 		{compressionGauges, "vermilion_", metricSpec{kind: Gauge}},
 		{compressionCounters, "vermilion_", metricSpec{kind: Counter}},
@@ -89,6 +90,11 @@ repl_kept_copies_bytes
 const cacheGauges = `
 used_memory_cache cache_memory_bytes
 cache_cold_bytes
+`
+
+const cacheCounters = `
+cache_hits cache_hits_total
+cache_misses cache_misses_total
 `
 
 const journalGauges = `

@@ -126,6 +126,9 @@ func (n *Node) Add(address string) error {
 	if err := n.checkAdd(address); err != nil {
 		return err
 	}
+	if n.callsItselfStandby(n.peerAt(address)) {
+		return errors.New(address + " " + standbyConflict + "; add it with STANDBY, or change its configuration")
+	}
 	next := n.membership
 	next.Addresses = append(slices.Clone(next.Addresses), address)
 	return n.changeAddresses(next)
@@ -151,7 +154,12 @@ func except[T comparable](list []T, unwanted ...T) []T {
 }
 
 // Remove removes an address and its node from the group. If that is the leader, it transfers the leadership first.
-func (n *Node) Remove(address string) error {
+func (n *Node) Remove(address string) error { return n.remove(address, 2) }
+
+// ForceRemove is like Remove, but may leave a single voter.
+func (n *Node) ForceRemove(address string) error { return n.remove(address, 1) }
+
+func (n *Node) remove(address string, minVoters int) error {
 	next := n.membership
 	switch {
 	case !n.established():
@@ -170,8 +178,11 @@ func (n *Node) Remove(address string) error {
 	case next.isSwitching() && len(next.Addresses) < 2:
 		return errors.New("fewer than two voters would remain after the switch; switch back first")
 	case next.voterAt(address) == 0:
-	case len(remaining.confState().GetVoters()) < 2:
-		return errors.New("fewer than two voters would remain, so one lost disk would lose data")
+	case len(remaining.confState().GetVoters()) == 0:
+		return errors.New("no voter would remain")
+	case len(remaining.confState().GetVoters()) < minVoters:
+		return errors.New("fewer than two voters would remain, so one lost disk would lose data; to accept that, add " +
+			"FORCE")
 	case !n.reachesMajority(remaining):
 		return fmt.Errorf("without %s, no majority of the voters would be reachable", address)
 	}
@@ -258,6 +269,8 @@ func (n *Node) reconcileMember(member Member) bool {
 	case m.hasStandby(member.Address):
 		return member.Voter && n.demote(member)
 	case member.Voter || !n.isReady(member.ID) || n.hasDisplacedVoter():
+		return false
+	case n.callsItselfStandby(n.peerByID(member.ID)):
 		return false
 	case n.tenure.followers[member.ID].match < n.tenure.changeIndex: // it may have failed since the last step
 		return false

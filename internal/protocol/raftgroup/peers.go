@@ -13,7 +13,9 @@ type Hello struct {
 	// Addresses is Membership.Addresses of the sender or, if it has not joined a group, Config.Addresses.
 	Addresses []string `json:"addresses"`
 	Standbys  []string `json:"standbys,omitempty"` // likewise
-	Hears     []uint64 `json:"hears"`              // the IDs of the nodes that the sender has recently heard from
+	// StandbyOf is Config.Addresses of the sender, if Config.Standbys has its address.
+	StandbyOf []string `json:"standbyOf,omitempty"`
+	Hears     []uint64 `json:"hears"` // the IDs of the nodes that the sender has recently heard from
 	// MovedWithin is Config.Addresses of the sender if From is one of them, but not its address in the membership.
 	MovedWithin []string `json:"movedWithin,omitempty"`
 
@@ -132,7 +134,7 @@ func (n *Node) greetPeers() {
 		Ready: n.isReadable() && !n.leaving && n.taskDuration() < n.cfg.ElectionTimeout/2,
 
 		Standbys: n.standbys(), Replaces: n.membership.Replaces, ReplacedBy: n.replacingAddress(), Age: n.age(),
-		Recovering: n.isRecovering(),
+		Recovering: n.isRecovering(), StandbyOf: n.standbyOf(),
 
 		Defect: n.repair.defect, Needs: n.neededSnapshot(), Unloadable: n.repair.unloadable, Traits: n.cfg.Traits,
 	}

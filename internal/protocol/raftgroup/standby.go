@@ -48,6 +48,23 @@ func (n *Node) standbys() []string {
 	return n.membership.Standbys
 }
 
+// standbyOf returns the value of Hello.StandbyOf.
+func (n *Node) standbyOf() []string {
+	if slices.Contains(n.cfg.Standbys, n.peers.self.address) {
+		return n.cfg.Addresses
+	}
+	return nil
+}
+
+// standbyConflict describes a node that gets no vote, as a sentence without its subject.
+const standbyConflict = "lists itself in raft-standby-nodes"
+
+// callsItselfStandby reports whether a peer, which may be nil, was started as a standby of the site that votes now. A
+// vote would make that site depend on the other. After a switch or a recovery, the voters that it names have none.
+func (n *Node) callsItselfStandby(p *peer) bool {
+	return p != nil && slices.ContainsFunc(p.StandbyOf, n.membership.hasAddress)
+}
+
 // AddStandby is like Add, but the node gets no vote.
 func (n *Node) AddStandby(address string) error {
 	if err := n.checkAdd(address); err != nil {
@@ -144,6 +161,14 @@ func (n *Node) standbyProblems(s *Status) (list []string) {
 	for _, m := range s.Members {
 		if m.Standby && (!m.Reachable || m.ID == 0) {
 			absent = append(absent, m.Address)
+		}
+		p := n.peerByID(m.ID)
+		if m.ID == n.cfg.ID {
+			p = &peer{StandbyOf: n.standbyOf()}
+		}
+		if !m.Standby && !m.Voter && n.callsItselfStandby(p) {
+			list = append(list, m.Address+" was added as a voter, but "+standbyConflict+", and so gets no vote; "+
+				"remove it, and add it with STANDBY")
 		}
 	}
 	if len(absent) != 0 {

@@ -108,3 +108,34 @@ func (a *Admin) aclSave(s *engine.Session, c *command.Ctx) {
 		return "ERR There was an error trying to save the ACLs. Please check the server logs for more information"
 	})
 }
+
+// RewriteMembers is config.Config.RewriteMembers. The caller must not hold the gate.
+func (a *Admin) RewriteMembers(nodes, standbys []string) error {
+	if !a.fileMu.TryLock() { // a shutdown keeps the lock
+		return config.ErrFileBusy
+	}
+	defer a.fileMu.Unlock()
+	if a.engine.Lifecycle.Exiting.Load() { // the file may be that of a single server by now
+		return config.ErrFileBusy
+	}
+	return a.cfg.RewriteMembers(nodes, standbys)
+}
+
+// PrepareStandalone returns a function that replaces the configuration file and the ACL file of a Raft node with those
+// of a single server. The gate must be held exclusively until that has been called.
+func (a *Admin) PrepareStandalone() (write func() error, err error) {
+	text, err := a.cfg.StandaloneText(a.RewriteOptions())
+	return func() error {
+		if !a.fileMu.TryLock() { // its holder may be waiting for the gate
+			return config.ErrFileBusy
+		}
+		defer a.fileMu.Unlock()
+		if a.cfg.Aclfile != "" {
+			atRestart, _ := a.cfg.PasswordAfterRewrite(a.engine.Users.Default().Accepts)
+			if err := a.cfg.ReplaceFile(a.cfg.Aclfile, a.aclFileText(atRestart)); err != nil {
+				return err
+			}
+		}
+		return a.cfg.ReplaceFile(a.cfg.ConfigFile, text)
+	}, err
+}

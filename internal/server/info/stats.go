@@ -49,6 +49,8 @@ func (o *Observer) infoStats(i *infotext.Writer) {
 	i.Num("current_eviction_exceeded_time", current.Milliseconds())
 	i.Num("keyspace_hits", keys.Hits)
 	i.Num("keyspace_misses", keys.Misses)
+	i.Num("cache_hits", keys.CacheHits)
+	i.Num("cache_misses", keys.CacheMisses)
 	i.Num("pubsub_channels", int64(o.broker.Pubsub.Count(channels.Channel)))
 	i.Num("pubsub_patterns", int64(o.broker.Pubsub.Count(channels.Pattern)))
 	i.Num("pubsubshard_channels", int64(o.broker.Pubsub.Count(channels.ShardChannel)))

@@ -9,7 +9,8 @@ import (
 )
 
 // hookField matches the engine's hooks, and the hooks of subsystems that decide when a write counts as safe.
-var hookField = regexp.MustCompile(`\.(Hooks\.\w+|CommitWaiter|ReplicaPosition|TakeOver|CountFollowers)$`)
+var hookField = regexp.MustCompile(
+	`\.(Hooks\.\w+|CommitWaiter|ReplicaPosition|TakeOver|CountFollowers|CountReachable)$`)
 
 // TestHooksAreAssignedOnce checks that no subsystem overwrites the hook of another, which would make the server's
 // behavior depend on the order in which they are created.

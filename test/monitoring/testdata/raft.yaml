@@ -174,6 +174,47 @@ tests:
               summary: A follower in the Raft group orders is far behind the leader.
               runbook_url: docs/operations/alerts.md#vermilionraftfollowerlags
 
+  - name: a slow disk, a slow follower, slow commits, and a distant standby
+    interval: 1m
+    input_series:
+      - {series: 'vermilion_raft_fsync_usec_sum{job="orders",instance="a"}', values: 0+1000000x20}
+      - {series: 'vermilion_raft_fsync_usec_count{job="orders",instance="a"}', values: 0+1000x20}
+      - {series: 'vermilion_raft_fsync_usec_sum{job="orders",instance="b"}', values: 0+50000000x20}
+      - {series: 'vermilion_raft_fsync_usec_count{job="orders",instance="b"}', values: 0+1000x20}
+      - {series: 'vermilion_raft_commit_usec_sum{job="orders",instance="a"}', values: 0+150000000x20}
+      - {series: 'vermilion_raft_commit_usec_count{job="orders",instance="a"}', values: 0+1000x20}
+      - {series: 'vermilion_raft_is_leader{job="orders",instance="a"}', values: 1x20}
+      - {series: 'vermilion_raft_standbys{job="orders",instance="a"}', values: 0x20}
+      - {series: 'vermilion_raft_round_trip_usec_sum{job="orders",instance="a",peer="c"}', values: 0+36000000x20}
+      - {series: 'vermilion_raft_round_trip_usec_count{job="orders",instance="a",peer="c"}', values: 0+240x20}
+      - {series: 'vermilion_raft_is_leader{job="sites",instance="d"}', values: 1x20}
+      - {series: 'vermilion_raft_standbys{job="sites",instance="d"}', values: 1x20}
+      - {series: 'vermilion_raft_round_trip_usec_sum{job="sites",instance="d",peer="x"}', values: 0+36000000x20}
+      - {series: 'vermilion_raft_round_trip_usec_count{job="sites",instance="d",peer="x"}', values: 0+240x20}
+    alert_rule_test:
+      - {alertname: VermilionRaftSlowDisk, eval_time: 9m, exp_alerts: []}
+      - alertname: VermilionRaftSlowDisk
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: orders, instance: b, severity: warning}
+            exp_annotations:
+              summary: A write to the Raft log takes over 40 ms on b of orders.
+              runbook_url: docs/operations/alerts.md#vermilionraftslowdisk
+      - alertname: VermilionRaftSlowFollower
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: orders, instance: a, peer: c, severity: warning}
+            exp_annotations:
+              summary: c takes over 100 ms to answer the leader of orders.
+              runbook_url: docs/operations/alerts.md#vermilionraftslowfollower
+      - alertname: VermilionRaftSlowCommits
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {job: orders, instance: a, severity: warning}
+            exp_annotations:
+              summary: Writes wait over 100 ms for their commit on a of orders.
+              runbook_url: docs/operations/alerts.md#vermilionraftslowcommits
+
   - name: standbys that fall behind, that have never caught up, that are well, and none
     interval: 1m
     input_series:

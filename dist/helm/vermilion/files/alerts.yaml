@@ -373,6 +373,37 @@ groups:
             is far behind the leader.
           runbook_url: docs/operations/alerts.md#vermilionraftfollowerlags
 
+      - alert: VermilionRaftSlowDisk
+        expr: |
+          rate(vermilion_raft_fsync_usec_sum{job!=""}[5m]) / rate(vermilion_raft_fsync_usec_count{job!=""}[5m]) > 40000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "A write to the Raft log takes over 40 ms on {{ $labels.instance }} of {{ $labels.job }}."
+          runbook_url: docs/operations/alerts.md#vermilionraftslowdisk
+
+      - alert: VermilionRaftSlowFollower
+        expr: |
+          rate(vermilion_raft_round_trip_usec_sum{job!=""}[5m])
+            / rate(vermilion_raft_round_trip_usec_count{job!=""}[5m]) > 100000
+          and on (namespace, job, instance)
+            (vermilion_raft_is_leader{job!=""} == 1 unless vermilion_raft_standbys{job!=""} > 0)
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.peer }} takes over 100 ms to answer the leader of {{ $labels.job }}."
+          runbook_url: docs/operations/alerts.md#vermilionraftslowfollower
+
+      - alert: VermilionRaftSlowCommits
+        expr: |
+          rate(vermilion_raft_commit_usec_sum{job!=""}[5m])
+            / rate(vermilion_raft_commit_usec_count{job!=""}[5m]) > 100000
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes wait over 100 ms for their commit on {{ $labels.instance }} of {{ $labels.job }}."
+          runbook_url: docs/operations/alerts.md#vermilionraftslowcommits
+
       # The lag is -1 if it is unknown.
       - alert: VermilionRaftStandbyLags
         expr: |

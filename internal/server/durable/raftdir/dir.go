@@ -335,14 +335,3 @@ func (d Dir) Quarantine(hasForked bool) (string, error) {
 	}
 	return target, errors.Join(d.FS.SyncDir(target), d.FS.SyncDir(d.Path))
 }
-
-// CheckStandalone returns an error if a server without raft-group is about to start in the directory of a Raft node.
-// Path is raft-dir. The node's RDB file may lack the group's latest writes.
-func CheckStandalone(files fsys.FS, path string) error {
-	if !fsys.IsRegular(files, filepath.Join(path, identityFile)) {
-		return nil
-	}
-	return fmt.Errorf("%s holds the data of a Raft node, but raft-group is not set. A single server would "+
-		"load only the RDB file, which lacks all writes since the last save. If you have saved the group's final "+
-		"data with SAVE on its leader, move that directory away", path)
-}

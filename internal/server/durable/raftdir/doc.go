@@ -11,6 +11,7 @@
 //	crashed-at-OFFSET    the process has crashed on the command at that replication offset
 //	damaged-TIME/        the identity, log and snapshots of a node that has found them damaged
 //	damaged-fork-TIME/   the same, if the log has committed entries that the leader lacks
+//	dissolved-TIME/      all of these, after RAFT DISSOLVE
 //	converting/          the files of a conversion from an old log format that is in progress; see package raftconvert
 //	original-TIME/       the node's files as they were before that conversion
 //

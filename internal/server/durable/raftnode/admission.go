@@ -15,7 +15,8 @@ import (
 // command has not run.
 func (g *Group) Refuse(s *engine.Session, needs engine.DataAccess) string {
 	state := g.Status()
-	mayBeStale := needs == engine.CopiesData || (needs == engine.ReadsData && s.AcceptsStaleReads())
+	mayBeStale := needs == engine.CopiesData || (needs == engine.ReadsData && s.AcceptsStaleReads() &&
+		(state.Leader != "" || g.cfg.ReplicaServeStaleData))
 	switch {
 	case needs == engine.NoData, mayBeStale && state.Readable:
 		return ""

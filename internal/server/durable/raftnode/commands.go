@@ -41,7 +41,8 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 		"STATUS", "Describe this node and the members of its group.",
 		"ADD <host:port[@busport]> [STANDBY]", "Add the node at that address. It joins as soon as it is reachable. A "+
 			"standby gets all data, but no vote.",
-		"REMOVE <host:port>", "Remove the node at that address.",
+		"REMOVE <host:port> [FORCE]", "Remove the node at that address. With FORCE, a single voter may remain.",
+		"DISSOLVE", "Turn the only node of a group into a single server, and shut it down.",
 		"TRANSFER [<host:port>]", "Transfer the leadership to that node, or to the most suitable one.",
 		"SWITCH <host:port>", "Make the site of that node the one that votes, and the other one the standby site.",
 		"DIFF [<item> ...]", "Show what APPLY would change.",
@@ -56,18 +57,6 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 		"RESTORING (ON|OFF)", "Let this connection use the slots of a cluster's shard that may have lost keys.",
 		"ACCEPT-LOSS", "Open those slots to all clients.",
 	)
-}
-
-// withCurrentNodes wraps CONFIG REWRITE, which runs with the gate held exclusively. It brings raft-nodes and
-// raft-standby-nodes up to date first, so that the node can still find the group if it loses its disk. A move is over
-// by then, so its confirmation is dropped.
-func (g *Group) withCurrentNodes(rewrite engine.Handler) engine.Handler {
-	return func(s *engine.Session, c *command.Ctx) {
-		if status := g.Status(); len(status.Addresses) != 0 && !status.Moving {
-			g.cfg.RaftNodes, g.cfg.RaftStandbyNodes, g.cfg.RaftMoveTo = status.Addresses, status.Standbys, nil
-		}
-		rewrite(s, c)
-	}
 }
 
 // replyLater runs an operation off the event loop, and replies with its error or OK.
@@ -183,14 +172,21 @@ func (g *Group) raftSwitch(s *engine.Session, c *command.Ctx) {
 	})
 }
 
-// raftRemove implements RAFT REMOVE host:port. It replies once the node can be stopped without an election.
+// raftRemove implements RAFT REMOVE host:port [FORCE]. It replies once the node can be stopped without an election.
 func (g *Group) raftRemove(s *engine.Session, c *command.Ctx) {
+	remove := (*raftgroup.Node).Remove
+	if len(c.Args) == 4 && c.Is(3, "force") {
+		remove = (*raftgroup.Node).ForceRemove
+	} else if len(c.Args) > 3 {
+		c.Error("ERR syntax error")
+		return
+	}
 	address, ok := g.addressArg(c, 2)
 	if !ok {
 		return
 	}
 	g.replyLater(s, c, func() error {
-		if err := g.request(func(n *raftgroup.Node) error { return n.Remove(address) }); err != nil {
+		if err := g.request(func(n *raftgroup.Node) error { return remove(n, address) }); err != nil {
 			return err
 		}
 		return g.awaitStatus(func(s *raftgroup.Status) bool {

@@ -19,7 +19,7 @@ import (
 // confirmsMove reports whether raft-move-to has the addresses of raft-nodes. The confirmation of an earlier move thus
 // does not pass to a copy of the machine, which needs other addresses.
 func confirmsMove(cfg *config.Config) bool {
-	return slices.Equal(slices.Sorted(slices.Values(cfg.RaftMoveTo)), slices.Sorted(slices.Values(cfg.RaftNodes)))
+	return sameAddresses(cfg.RaftMoveTo, cfg.RaftNodes)
 }
 
 func (g *Group) configuredAddresses() []string { return slices.Concat(g.seeds, g.standbySeeds) }

@@ -175,6 +175,10 @@ func (g *Group) watchFiles() {
 		if err == nil {
 			changes, _ = g.preview(groupstate.Request{Files: files}) // fails only if the server is stopping
 			g.endPasswordWait(files)
+			g.lastFiles.Store(files)
+			if !g.engine.Lifecycle.Exiting.Load() { // the shutdown has the last word
+				g.recordUnapplied(changes)
+			}
 		}
 		g.unapplied.Store(int64(len(changes)))
 		if len(changes) != 0 && files != last {

@@ -32,16 +32,23 @@ import (
 
 // Subsystems lists the subsystems that a Group builds on.
 type Subsystems struct {
-	Broker   *pubsub.Broker
-	Scripts  *scripting.Scripting
-	Persist  *persistence.Persistence
-	Replicas Replicas
-	Clients  groupstate.Clients
-	Indexes  Indexes
+	Broker     *pubsub.Broker
+	Scripts    *scripting.Scripting
+	Persist    *persistence.Persistence
+	Replicas   Replicas
+	Clients    groupstate.Clients
+	Indexes    Indexes
+	ConfigFile ConfigFile
 	// SetLeaderLink sets whether INFO and ROLE report the link to the leader as up. Any goroutine may call it.
 	SetLeaderLink func(up bool)
 	// CloseCursors closes the cursors of all searches. The gate must be held exclusively.
 	CloseCursors func()
+}
+
+// ConfigFile is the node's configuration file.
+type ConfigFile interface {
+	// RewriteMembers is config.Config.RewriteMembers. It must be called outside the gate.
+	RewriteMembers(nodes, standbys []string) error
 }
 
 // Replicas serves the ordinary replicas of this node, and the clients that wait for them.
@@ -93,6 +100,7 @@ type Group struct {
 	persist       *persistence.Persistence
 	replicas      Replicas
 	indexes       Indexes
+	configFile    ConfigFile
 	setLeaderLink func(up bool)
 	closeCursors  func()
 
@@ -144,6 +152,9 @@ type Group struct {
 	unapplied      atomic.Int64           // the number of differences between the node's files and the group
 	forkedLogs     atomic.Int64           // the number of directories that raftdir.Dir.ForkedLogs lists
 
+	lastFiles atomic.Pointer[groupstate.Files] // the node's files as they could last be read; may be nil
+	dissolved atomic.Bool                      // see Dissolve
+
 	dirLock   atomic.Pointer[fsys.File] // see raftdir.Dir.Lock; nil before Open
 	diskError atomic.Pointer[error]     // why the log cannot be written; nil if it can
 }
@@ -156,7 +167,7 @@ func New(e *engine.Engine, s Subsystems) *Group {
 		timeout: time.Duration(e.Cfg.RaftElectionTimeout) * time.Millisecond,
 		seeds:   e.Cfg.RaftNodes, worker: e.Space.NewWorker(), announce: make(chan struct{}, 1),
 		snapshotTurn: make(chan struct{}, 1), indexes: s.Indexes, closeCursors: s.CloseCursors,
-		mayMove: confirmsMove(e.Cfg), standbySeeds: e.Cfg.RaftStandbyNodes,
+		mayMove: confirmsMove(e.Cfg), standbySeeds: e.Cfg.RaftStandbyNodes, configFile: s.ConfigFile,
 	}
 	g.ctx, g.stop = context.WithCancel(context.Background())
 	g.initBus()
@@ -301,6 +312,7 @@ func (g *Group) Start(hasData bool) error {
 	g.spawn(g.releaseSubscribers)
 	g.spawn(g.checkpointUsers)
 	g.spawn(g.watchFiles)
+	g.spawn(g.recordMembers)
 	g.spawn(g.watchForkedLogs)
 	g.spawn(g.watchRescueFile)
 	g.spawn(func() { g.supervise(m) })
@@ -349,6 +361,7 @@ func (g *Group) Stop() {
 	g.stop()
 	g.goroutines.Wait()
 	g.bus.Close()
+	g.retireIfDissolved()
 	if lock := g.dirLock.Swap(nil); lock != nil {
 		_ = (*lock).Close() // the directory is open only for its lock
 	}

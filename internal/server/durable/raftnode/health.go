@@ -162,6 +162,8 @@ func (m *member) Trouble() string {
 		return "has failed to save its RDB file"
 	case g.indexes.IsRebuilding():
 		return buildsIndexes
+	case g.timings.slowFsyncs.isLasting():
+		return hasSlowDisk
 	}
 	return ""
 }

@@ -68,7 +68,7 @@ func (m *member) start(hasData bool) error {
 		ID: m.identity.ID, Addresses: g.seeds, MayMove: g.mayMove, Copy: g.cfg.RaftCopy, ElectionTimeout: g.timeout,
 		SnapshotLogSize: g.cfg.RaftSnapshotLogSize, MinLogSlack: minLogSlack, MaxEntrySize: raftbus.MaxEntrySize,
 		MinFormat: raftgroup.MinWrittenFormat, MaxFormat: min(g.cfg.RaftMaxLogFormat, raftgroup.Format),
-		Standbys: g.standbySeeds, Capacity: g.space.StripeCapacity(), OnRoundTrip: g.timings.addRoundTrip,
+		Standbys: g.standbySeeds, Capacity: g.space.StripeCapacity(), OnRoundTrip: g.noteRoundTrip,
 		MayFound: m.identity.MayFound, HasData: hasData, UsersSum: g.Shared.InitialUsersSum(),
 		NewHistory: replication.NewID, MinPromise: minPromise(g.timeout),
 		Traits: raftgroup.Traits{Cluster: g.cfg.RaftCluster, PrefersToLead: g.cfg.RaftPreferLeader},
@@ -192,7 +192,7 @@ func (m *member) writeLog() {
 			m.save(nil)
 		case updates := <-m.writes:
 			if began := time.Now(); m.save(updates) {
-				m.group.timings.fsync.stop(began)
+				m.group.timings.slowFsyncs.add(m.group.timings.fsync.stop(began), slowFsync)
 				m.do((*raftgroup.Node).Stored)
 			}
 		}

@@ -26,6 +26,7 @@ func (g *Group) problem() string {
 		problems = []string{fmt.Sprintf("this node cannot write its log: %v", *err)}
 	}
 	problems = append(problems, g.verifier.Assessment.Problem(), g.Shard.Problem(), g.forkProblem())
+	problems = append(problems, g.slowVoters()...)
 	return strings.Join(slices.DeleteFunc(problems, func(p string) bool { return p == "" }), "; ")
 }
 
@@ -246,4 +247,15 @@ func (g *Group) CountFollowers(offset int64) int64 {
 		stored += infotext.Flag(m.ID != 0 && !m.Leader && m.Offset >= offset)
 	}
 	return max(stored, voters/2) // a reply waits for a majority, which has at least this many followers
+}
+
+// CountReachable implements master.Master.CountReachable.
+func (g *Group) CountReachable() (n int) {
+	s := g.Status()
+	for _, m := range s.Members {
+		if m.ID != 0 && m.ID != s.ID && m.Reachable {
+			n++
+		}
+	}
+	return n
 }

@@ -17,12 +17,19 @@ import (
 // not for each command.
 type timings struct {
 	commit, fsync, apply stopwatch
+	slowFsyncs           streak
 
 	monitor   *latency.Monitor
 	threshold atomic.Int64 // for monitor, in ms
 
-	mu         sync.Mutex                    // guards roundTrips; leaf lock, except for those of the histograms
-	roundTrips map[string]*latency.Histogram // by the address of the peer
+	mu         sync.Mutex             // guards roundTrips; leaf lock, except for those of the histograms
+	roundTrips map[string]*roundTrips // by the address of the peer
+}
+
+// roundTrips describes the round trips to one peer.
+type roundTrips struct {
+	latency.Histogram
+	slow streak
 }
 
 // stopwatch measures one kind of event.
@@ -38,7 +45,7 @@ const defaultThreshold = 100
 
 func (t *timings) init(e *engine.Engine) {
 	t.monitor = &e.Diagnostics.Latency
-	t.roundTrips = map[string]*latency.Histogram{}
+	t.roundTrips = map[string]*roundTrips{}
 	t.commit = stopwatch{timings: t, event: latency.RaftCommit}
 	t.fsync = stopwatch{timings: t, event: latency.RaftFsync}
 	t.apply = stopwatch{timings: t, event: latency.RaftApply}
@@ -60,30 +67,29 @@ func (t *timings) reset() {
 	clear(t.roundTrips)
 }
 
-// stop records an event that ends now.
-func (s *stopwatch) stop(began time.Time) {
+// stop records an event that ends now, and returns its duration.
+func (s *stopwatch) stop(began time.Time) time.Duration {
 	d := time.Since(began)
 	s.Record(d)
 	s.timings.monitor.Record(s.event, int64(d), s.timings.threshold.Load())
+	return d
 }
 
-// roundTripsTo returns the histogram for the peer at an address.
-func (t *timings) roundTripsTo(address string) *latency.Histogram {
+// roundTripsTo returns the round trips to the peer at an address.
+func (t *timings) roundTripsTo(address string) *roundTrips {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.roundTrips[address] == nil {
-		t.roundTrips[address] = new(latency.Histogram)
+		t.roundTrips[address] = new(roundTrips)
 	}
 	return t.roundTrips[address]
 }
-
-func (t *timings) addRoundTrip(address string, d time.Duration) { t.roundTripsTo(address).Record(d) }
 
 // keepPeers forgets the round trips to all other addresses.
 func (t *timings) keepPeers(addresses []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	maps.DeleteFunc(t.roundTrips, func(a string, _ *latency.Histogram) bool { return !slices.Contains(addresses, a) })
+	maps.DeleteFunc(t.roundTrips, func(a string, _ *roundTrips) bool { return !slices.Contains(addresses, a) })
 }
 
 // info writes the fields of INFO raft that describe the last slow commit.
@@ -117,7 +123,7 @@ func (g *Group) Timings() (all []Timing) {
 	add("raft_apply_usec", "", &t.apply.Histogram)
 	for _, address := range allAddresses(s) {
 		if address != s.Address {
-			add("raft_round_trip_usec", clientAddress(address), t.roundTripsTo(address))
+			add("raft_round_trip_usec", clientAddress(address), &t.roundTripsTo(address).Histogram)
 		}
 	}
 	return all

@@ -172,6 +172,9 @@ func (m *Master) freeBacklog() {
 // that holds the gate may call it.
 func (m *Master) CountGoodReplicas() {
 	lag, good := int64(m.cfg.MinReplicasMaxLag), int32(0)
+	if m.CountReachable != nil {
+		good = int32(m.CountReachable())
+	}
 	now := time.Now().Unix()
 	m.mu.Lock()
 	for _, r := range m.replicas {
@@ -189,7 +192,7 @@ func (m *Master) tooFewReplicas() bool {
 	return m.needsReplicas() && int(m.numGoodReplicas.Load()) < m.cfg.MinReplicasToWrite
 }
 
-// needsReplicas reports whether min-replicas-to-write applies. A Raft group has a stronger guarantee of its own.
+// needsReplicas reports whether min-replicas-to-write applies.
 func (m *Master) needsReplicas() bool {
-	return m.cfg.MinReplicasToWrite > 0 && m.cfg.MinReplicasMaxLag > 0 && m.changes.IsMaster && !m.engine.InGroup()
+	return m.cfg.MinReplicasToWrite > 0 && m.cfg.MinReplicasMaxLag > 0 && m.changes.IsMaster
 }

@@ -80,6 +80,9 @@ type Master struct {
 	// CountFollowers, in a Raft group, returns the number of followers that will have stored the stream up to an offset
 	// when a reply that is written now is released. WAIT and WAITAOF count them as replicas.
 	CountFollowers func(offset int64) int64
+	// CountReachable, in a Raft group, returns the number of the other nodes that this one hears from. They count for
+	// min-replicas-to-write.
+	CountReachable func() int
 	// requiredVersion is the minimum RDB version that can represent the data. It is set when a snapshot fails because
 	// it used an older version, and is 0 otherwise.
 	requiredVersion int

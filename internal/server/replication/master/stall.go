@@ -17,6 +17,9 @@ const stallCheckTimeout = time.Second
 // acknowledged a new PING. w holds the gate exclusively.
 func (m *Master) afterStall(w *keyspace.Worker, _ time.Duration) {
 	m.eachWithBackups(func(r *Replica) { r.stuckSince = w.Now })
+	if m.engine.InGroup() { // its lease proves that no other node has taken over
+		return
+	}
 	if !m.needsReplicas() || m.tooFewReplicas() || m.engine.Pause.By[engine.PausedByFailover].Kind != engine.NotPaused {
 		return
 	}
