@@ -80,7 +80,7 @@ func TestReleasedTargetIsNotOverwritten(t *testing.T) {
 		source, target := serve(t, tooltest.Ours(t)), serve(t, tooltest.Ours(t))
 		from, to := source[0].Client(t), target[0].Client(t)
 		from.Must(t, "SET", "session", "1", "EX", "5000")
-		r := start(t, "--pause", "1s", source.address(), target.address())
+		r := start(t, "--close-source=false", "--pause", "1s", source.address(), target.address())
 		r.awaitOutput("replicating changes")
 		to.Must(t, "ACL", "SETUSER", "default", "-unlink")
 		r.Signal(syscall.SIGUSR1)

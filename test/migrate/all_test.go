@@ -38,7 +38,7 @@ func TestAllCommands(t *testing.T) {
 		}
 	}
 	write(5000, "")
-	r := start(t, source.address(), target.address())
+	r := start(t, "--close-source=false", source.address(), target.address())
 	r.awaitOutput("replicating changes")
 	write(10000, "")
 	r.cutOver()

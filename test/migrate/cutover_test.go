@@ -37,7 +37,7 @@ func testPause(t *testing.T, bin oracle.Binary, mode string) {
 			confirmed++
 		}
 	}()
-	r := start(t, mode, "--cutover", "1mb", "--pause", "5m", source.address(), target.address())
+	r := start(t, mode, "--close-source=false", "--cutover", "1mb", "--pause", "5m", source.address(), target.address())
 	r.awaitExit(0)
 	admin := source[0].Client(t)
 	admin.Must(t, "CONFIG", "SET", "min-replicas-to-write", "9")

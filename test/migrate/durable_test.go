@@ -135,7 +135,7 @@ func testOutOfDurableCluster(t *testing.T, bin oracle.Binary) {
 	}
 	given := c.Shards[0].AwaitLeader(t)
 	c.Shards[0].Must(t, createReader(t, "+raft|status", "+client|pause")...)
-	r := start(t, "--pause", "1h", "--verify", "100", readerLogin+given.Addr, target.address())
+	r := start(t, "--close-source=false", "--pause", "1h", "--verify", "100", readerLogin+given.Addr, target.address())
 	r.awaitOutput("replicating changes")
 	failOver(t, c.Shards[1])
 	given.Kill(t)

@@ -76,7 +76,7 @@ func testOutOfRaftGroup(t *testing.T, g *grouptest.Group, bin oracle.Binary) {
 	addKeys("before")
 	g.Must(t, createReader(t, "+raft|status", "+client|pause")...)
 	leader := g.AwaitHealthy(t)
-	r := start(t, "--pause", "1h", readerLogin+leader.Addr, target.address())
+	r := start(t, "--close-source=false", "--pause", "1h", readerLogin+leader.Addr, target.address())
 	r.awaitOutput("replicating changes")
 	leader.Kill(t)
 	addKeys("after")

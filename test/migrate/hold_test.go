@@ -68,22 +68,21 @@ func TestLateRenewalsAfterSnapshot(t *testing.T) {
 		from.run(t, "PERSIST session; HPERSIST fields FIELDS 1 f")
 		r.cutOver()
 		if got := target.session(t).run(t, "HLEN session; HGET fields f"); !slices.Equal(got,
-			from.run(t, "HLEN session; HGET fields f")) || got[0] != ":1" {
+			source.session(t).run(t, "HLEN session; HGET fields f")) || got[0] != ":1" {
 			t.Errorf("got %s", got)
 		}
 	})
 }
 
-// Redis has no import-mode. The tool says so, and a comparison finds the keys that have expired too early.
-func TestCompareFindsEarlyExpiry(t *testing.T) {
+// Redis has no import-mode, so the keys that have expired there too early are copied again.
+func TestEarlyExpiryIsRepaired(t *testing.T) {
 	t.Parallel()
 	source, target := serve(t, tooltest.Ours(t)), serve(t, oracle.Named(t, "redis8"))
 	r := renewLate(t, source, target)
 	r.awaitOutput("the target has no import-mode")
 	r.awaitOutput("replicating changes")
 	r.cutOver()
-	start(t, "--compare", "100", source.address(), target.address()).
-		wantProblems("session", "fields", "2 differ")
+	start(t, "--compare", "100", source.address(), target.address()).awaitExit(0)
 }
 
 // After the source has died, the target is right, and the command that the tool names completes the cutover.

@@ -145,8 +145,9 @@ func TestOnlyTargetCreatesPaths(t *testing.T) {
 		r := start(t, source.address(), target.address())
 		r.awaitOutput("replicating changes")
 		source.run(t, "JSON.MSET doc $.a 1 doc $.b.c 2")
+		want := source.run(t, "JSON.GET doc")[0]
 		r.cutOver()
-		if got, want := target.run(t, "JSON.GET doc")[0], source.run(t, "JSON.GET doc")[0]; got != want {
+		if got := target.run(t, "JSON.GET doc")[0]; got != want {
 			t.Errorf("the target has %s, want %s", got, want)
 		}
 	})

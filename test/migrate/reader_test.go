@@ -15,11 +15,20 @@ const readerLogin = "redis://migrate:a-long-password@"
 // createReader returns the command with which the reference creates the tool's user, with further rules.
 func createReader(t *testing.T, rules ...string) []string {
 	t.Helper()
+	return append(fromReference(t, `ACL SETUSER migrate .*`), rules...)
+}
+
+// cutoverRules returns the rules that the reference adds for the cutover.
+func cutoverRules(t *testing.T) []string { return fromReference(t, `\+config\|get .*`) }
+
+// fromReference returns the words of the first match in the reference.
+func fromReference(t *testing.T, pattern string) []string {
+	t.Helper()
 	page, err := os.ReadFile("../../docs/reference/redis-migrate.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return append(strings.Fields(regexp.MustCompile(`ACL SETUSER migrate .*`).FindString(string(page))), rules...)
+	return strings.Fields(regexp.MustCompile(pattern).FindString(string(page)))
 }
 
 // asReader returns the address of a source. If that is Vermilion, the address has the documented user.
@@ -29,7 +38,7 @@ func (s site) asReader(t *testing.T) string {
 		return s.address()
 	}
 	for _, server := range s {
-		server.Client(t).Must(t, createReader(t)...)
+		server.Client(t).Must(t, createReader(t, cutoverRules(t)...)...)
 	}
 	return readerLogin + s.address()
 }
@@ -67,7 +76,9 @@ func TestReaderCopiesDeepPaths(t *testing.T) {
 		source := serve(t, tooltest.Ours(t), "--json-auto-create-deep-paths", "yes").session(t)
 		target := serve(t, tooltest.Ours(t)).session(t)
 		source.run(t, `JSON.SET doc $ {"a":{"n":1},"b":{}}`)
-		r := start(t, source.asReader(t), target.address())
+		from := source.asReader(t)
+		source.run(t, "ACL SETUSER migrate -config")
+		r := start(t, "--close-source=false", from, target.address())
 		r.awaitOutput("replicating changes")
 		source.run(t, "JSON.NUMINCRBY doc $.*.n 2") // succeeds on both servers, with different effects
 		r.cutOver()

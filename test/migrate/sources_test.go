@@ -30,7 +30,7 @@ func TestScan(t *testing.T) {
 		r.awaitExit(1)
 		r.awaitOutput("read it with --scan")
 
-		r = start(t, "--scan", source.address(), target.address())
+		r = start(t, "--scan", "--close-source=false", source.address(), target.address())
 		r.awaitOutput("a pass over")
 		source[0].Client(t).Must(t, "DEL", "key:1", "key:2", "large:list")
 		r.Signal(syscall.SIGUSR1)

@@ -69,6 +69,7 @@ func TestStateOutsideKeys(t *testing.T) {
 					c.Must(t, "FUNCTION", "DELETE", "deleted")
 				}
 				r.cutOver()
+				source = source.session(t)
 				start(t, "--compare", "100", source.address(), target.address()).awaitExit(0)
 				const read = "FT.SYNDUMP shelf; FT.DICTDUMP words; FT.SEARCH latest * NOCONTENT; FT.SEARCH brief *"
 				tooltest.Eventually(t, "complete indexes", func() bool {

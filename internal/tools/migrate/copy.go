@@ -35,6 +35,7 @@ type copier struct {
 	mayImport  bool          // the copy may still put the target in import-mode; see keepOverdueKeys
 
 	usedDBs map[int]bool // see migration.usedDBs
+	overdue overdueKeys
 
 	compresses atomic.Bool // the target has turned on value-compression since the workers connected
 
@@ -111,6 +112,7 @@ func (c *copier) add(r *rdb.Record, readValue func(rdb.Visitor) error) error {
 	if !ok || !c.scope.includes(r.Name) || !c.scope.includesKind(r.Type.Kind()) || c.shard.isFromOtherShard(r.Name) {
 		return nil
 	}
+	c.overdue.note(int(r.DB), r.Name, r.Expire)
 	c.limit.wait(1)
 	inChunks := r.Streamed
 	if c.stagesKeys && c.isSplittableStream(r) {
@@ -238,7 +240,7 @@ func firstError(req *request) string {
 // encode fills in req with the commands that write a key, and reports whether it succeeded.
 func (c *copier) encode(to *client, w *writer, r *rdb.Record, req *request) bool {
 	from, count := len(w.script.Buf), w.script.N
-	name, isStaged := r.Name, c.keepsKeys && !w.restorable(r.Type)
+	name, isStaged := r.Name, c.keepsKeys && !w.canRestore(r)
 	if isStaged { // unlike RESTORE, ordinary commands would change a key that a client has just created
 		r = stagedRecord(r, "") // the transaction keeps other runs out
 		w.script.Add("MULTI")

@@ -68,7 +68,7 @@ func (m *migration) monitor(done <-chan struct{}) {
 			if err == nil {
 				return
 			}
-			m.abortPause()
+			m.abortCutover()
 			m.report.logf("cannot cut over: %v", err)
 			requested, m.CutoverLag = false, -1
 		}
@@ -114,7 +114,7 @@ func (m *migration) lag() (lag int64, err error) {
 
 // cutOver waits until the target has reached the source's current offsets, and then closes the replication links.
 func (m *migration) cutOver(done <-chan struct{}) error {
-	if err := m.pauseSource(); err != nil {
+	if err := m.stopWrites(); err != nil {
 		return err
 	}
 	last := make([]int64, len(m.streams))
@@ -139,5 +139,43 @@ func (m *migration) cutOver(done <-chan struct{}) error {
 	for _, s := range m.streams {
 		s.link.close()
 	}
+	return nil
+}
+
+// stopWrites closes the source or, if that is to stay open, pauses it.
+func (m *migration) stopWrites() error {
+	if m.closesSource {
+		return m.closeSource()
+	}
+	return m.pauseSource()
+}
+
+// abortCutover undoes stopWrites after a failure.
+func (m *migration) abortCutover() {
+	m.abortPause()
+	m.abortFence()
+}
+
+// switchClients ends a migration whose target is ready for applications.
+func (m *migration) switchClients() error {
+	if m.fence == nil {
+		err := m.finishPause()
+		if m.result(err) == nil {
+			m.report.logf("the target is complete")
+		}
+		return err
+	}
+	if err := m.secureFence(); err != nil {
+		return err
+	}
+	conns := m.dialSourceNodes()
+	m.awaitsClients.Store(true)
+	if m.result(nil) == nil {
+		m.report.logf("the target is complete: point the applications to it now")
+	} else {
+		m.report.warn("review the problems before you point the applications to the target. The source stays "+
+			"closed; %s", m.reopenAdvice())
+	}
+	m.disconnectClients(conns)
 	return nil
 }

@@ -42,4 +42,10 @@
 //
 // The target always has the true expiration times. But changes reach it late, so a key could expire there although the
 // source renewed it in time. The target is therefore in import-mode until the cutover, if it has that mode; see hold.
+// Otherwise such keys are found and copied again; see renewals.go.
+//
+// # The cutover
+//
+// The tool closes the source to writes (fence.go), applies the last changes, copies the users (users.go), and
+// disconnects the source's clients until they stay away (disconnect.go).
 package migrate

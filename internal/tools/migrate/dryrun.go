@@ -156,7 +156,7 @@ func (d *dryRun) examineValue(r *rdb.Record, readValue func(rdb.Visitor) error) 
 	if kind := r.Type.Kind(); kind != rdb.KindHash && kind != rdb.KindSet && kind != rdb.KindStream {
 		return
 	}
-	if !r.Streamed && d.writer.restorable(r.Type) {
+	if !r.Streamed && d.writer.canRestore(r) {
 		return
 	}
 	r.NoEvict = false // the callers count it, for keys of all types

@@ -104,6 +104,9 @@ func (m *migration) migrateFiles() error {
 	if err := m.begin(false, !isSnapshot(names)); err != nil {
 		return err
 	}
+	if !m.hold.imports() && !isSnapshot(names) {
+		m.overdue = overdueKeys{}
+	}
 	f := m.newFollower(s)
 	s.target.verify = f.verifyTarget
 	copySnapshot := func(in *rdb.Reader) error { return m.copy(s, in) }

@@ -45,6 +45,9 @@ type follower struct {
 	pathsDiffer    bool          // json-auto-create-deep-paths may differ between the source and the target
 	sketchesDiffer bool          // only one of them saturates the counters of count-min sketches
 
+	source  *client     // for wrongKeys; nil until that needs it
+	overdue overdueKeys // takes its place for a file
+
 	db           int // the database that the stream has selected
 	inTx         bool
 	ackRequested bool  // the source has sent REPLCONF GETACK
@@ -73,7 +76,8 @@ type change struct {
 	srcDB, db int // the database in the source and in the target
 	size      int // length in slotQueue.text
 
-	mayCreatePath bool // see the function of that name
+	mayCreatePath bool   // see the function of that name
+	check         *check // nil unless the command is one; see renewals.go
 }
 
 // The queues are flushed when their total size or number of changes reaches its limit, even if more input is available.
@@ -81,6 +85,12 @@ const (
 	batchBytes   = 1 << 20
 	batchChanges = 2000
 )
+
+func (f *follower) close() {
+	if f.source != nil {
+		f.source.close()
+	}
+}
 
 // run applies a stream until it ends. It returns io.EOF at a clean end, and aof.ErrTruncated if the stream ends inside
 // a command.
@@ -267,7 +277,8 @@ func (f *follower) processKeys(row *cmdtable.Row, name string, args [][]byte) er
 		return fmt.Errorf("a master has changed %.100q, which is in a slot of another: %w", key, errMoved)
 	}
 	mayDiverge := (f.pathsDiffer && mayCreatePath(args[0])) || (f.sketchesDiffer && name == "cms.incrby")
-	if mayDiverge || f.usesDirty(keys, args) {
+	f.forgetDeleted(name, args, keys)
+	if mayDiverge || (name == "restore" && !f.canRestore(args)) || f.usesDirty(keys, args) {
 		f.markDirty(row, args)
 		return nil
 	}
@@ -287,6 +298,8 @@ func (f *follower) processKeys(row *cmdtable.Row, name string, args [][]byte) er
 	switch {
 	case numInScope == 0:
 	case numInScope == len(keys) && slot >= 0:
+		f.addChecks(slot, db, name, args, keys)
+		f.overdue.noteCommand(f.db, name, args)
 		var expire [][]byte
 		if name == "set" && f.target.rdbVersion < 10 {
 			args, expire = withoutPXAT(args)
@@ -401,7 +414,7 @@ func (f *follower) add(slot, db int, args [][]byte) {
 	before := len(l.text)
 	l.text = resp.AppendCommandArgs(l.text, args)
 	size := len(l.text) - before
-	l.changes = append(l.changes, change{f.db, db, size, mayCreatePath(args[0])})
+	l.changes = append(l.changes, change{f.db, db, size, mayCreatePath(args[0]), nil})
 	f.bytes += size
 	f.count++
 }
@@ -422,8 +435,29 @@ func (f *follower) markKeyDirty(db int, key []byte) {
 		return
 	}
 	f.dirty[entry] = true
+	f.changeDirtySet("SADD", db, key)
+}
+
+// changeDirtySet queues SADD or SREM for a key of source database db.
+func (f *follower) changeDirtySet(command string, db int, key []byte) {
 	slot := f.target.slot(key)
-	f.add(slot, 0, [][]byte{[]byte("SADD"), []byte(f.state.dirtySet(slot, f.target.isCluster())), []byte(entry)})
+	f.add(slot, 0, resp.Args(command, f.state.dirtySet(slot, f.target.isCluster()), dirtyEntry(db, key)))
+}
+
+// forgetDeleted makes the keys that a command deletes valid again. Otherwise the dirty set would keep every key that
+// has ever been in it.
+func (f *follower) forgetDeleted(name string, args [][]byte, keys []cmdtable.KeyRef) {
+	if (name != "del" && name != "unlink") || len(f.dirty)+len(f.overdue) == 0 {
+		return
+	}
+	for _, k := range keys {
+		entry := dirtyEntry(f.db, args[k.Pos])
+		delete(f.overdue, entry)
+		if f.dirty[entry] {
+			delete(f.dirty, entry)
+			f.changeDirtySet("SREM", f.db, args[k.Pos])
+		}
+	}
 }
 
 func dirtyEntry(db int, key []byte) string { return strconv.Itoa(db) + " " + string(key) }

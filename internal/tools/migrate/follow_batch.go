@@ -145,7 +145,7 @@ func (f *follower) newBatch(slot int, l *slotQueue) *batch {
 			add(-1, resp.AppendCommand(nil, "SELECT", strconv.Itoa(db)))
 		}
 		add(i, l.text[at:at+c.size])
-		b.keepReplies = b.keepReplies || c.mayCreatePath
+		b.keepReplies = b.keepReplies || c.mayCreatePath || c.check != nil
 		at += c.size
 	}
 	if db != 0 {
@@ -168,9 +168,18 @@ func (f *follower) newBatch(slot int, l *slotQueue) *batch {
 func (f *follower) handleRejections(b *batch) error {
 	failed := map[int]string{}
 	aborted := ""
+	doubtful := map[string]bool{}
 	entry := func(reply int, v resp.Value) {
 		text, rejected := findError(v)
-		switch i := b.changeIndexes[reply]; {
+		i := b.changeIndexes[reply]
+		if i >= 0 && b.queue.changes[i].check != nil && v.Str != "QUEUED" {
+			c := b.queue.changes[i]
+			for _, key := range c.check.written {
+				entry := dirtyEntry(c.srcDB, []byte(key))
+				doubtful[entry] = doubtful[entry] || !c.check.passes(v)
+			}
+		}
+		switch {
 		case rejected:
 			failed[i] = text
 		case i >= 0 && b.queue.changes[i].mayCreatePath && matchedNothing(v):
@@ -191,6 +200,9 @@ func (f *follower) handleRejections(b *batch) error {
 	}
 	if text, addedFailed := failed[-1]; addedFailed || (aborted != "" && len(failed) == 0) {
 		return fmt.Errorf("the target rejected a transaction: %s%s", text, aborted)
+	}
+	if aborted == "" { // otherwise the keys stay in the dirty set
+		defer f.settleChecks(doubtful)
 	}
 	if len(failed) == 0 {
 		return nil

@@ -8,6 +8,7 @@ import (
 
 	"vermilion/internal/cmdtable"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/persist/rdb"
 	"vermilion/internal/storage/streampack"
 	"vermilion/internal/types/probabilistic"
 )
@@ -197,4 +198,13 @@ func mayCreatePath(name []byte) bool {
 // matchedNothing reports whether v is the reply of a JSON command whose path does not exist.
 func matchedNothing(v resp.Value) bool {
 	return v.Null || v.Str == "[]" || (v.Type == resp.TypeArray && len(v.Elems) == 0)
+}
+
+// canRestore reports whether the target may be sent the payload of a RESTORE command.
+func (f *follower) canRestore(args [][]byte) bool {
+	if f.target.vermilion {
+		return true
+	}
+	r, err := recordOf(0, "", string(args[3]))
+	return err != nil || !hasAmbiguousEntry(new(rdb.Decoder), r) // the target rejects one that is damaged
 }

@@ -53,9 +53,8 @@ func (m *migration) takeHold(replays bool) error {
 	if !isRefusal(err) {
 		return err
 	}
-	m.report.once(m.report.warn, "the target has no import-mode that the tool may use, so a key that expires "+
-		"there before its renewal arrives is lost or incomplete. --verify 100 or --compare 100 finds such keys "+
-		"if the source is a server")
+	m.report.once(m.report.logf, "the target has no import-mode that the tool may use, so keys that expire there "+
+		"before their renewal arrives will have to be copied again")
 	return m.warnOfEviction(to)
 }
 
@@ -205,8 +204,7 @@ func (h *hold) join(name string, cn *remote.Conn) error {
 		if _, err := cn.Do("CONFIG", "SET", "import-mode", "yes"); err != nil {
 			return err
 		}
-		h.report.once(h.report.warn, "%s was not in import-mode for a while, so keys may have expired there before "+
-			"their renewal arrived. --verify 100 or --compare 100 finds them", name)
+		h.report.once(h.report.warn, "%s was not in import-mode for a while, and now is again", name)
 		_, err = cn.Do("CLIENT", "IMPORT-SOURCE", "ON")
 	}
 	if err != nil {
@@ -260,12 +258,7 @@ func (m *migration) releaseHold() error {
 
 // otherImporter describes the first connection in a CLIENT LIST that imports for another process, or returns "".
 func (m *migration) otherImporter(clients string) string {
-	for line := range strings.Lines(clients) {
-		fields := map[string]string{}
-		for field := range strings.FieldsSeq(line) {
-			name, value, _ := strings.Cut(field, "=")
-			fields[name] = value
-		}
+	for _, fields := range parseClients(clients) {
 		// The server may not have noticed yet that the copiers have closed their connections.
 		state, _, _ := strings.Cut(fields["name"], "/")
 		isOurs := slices.ContainsFunc(m.streams, func(s *stream) bool { return string(s.state) == state })
@@ -305,8 +298,8 @@ func (m *migration) warnOfImportMode(to *client) error {
 	return err
 }
 
-// explainFailure is hold.explain, but asks the target if that answers. An earlier run may have left the mode set, or an
-// operator may have ended it.
+// explainFailure is Options.explain, but asks the target if that answers. An earlier run may have left the mode set,
+// or an operator may have ended it.
 func (m *migration) explainFailure(err error) error {
 	if to, connectErr := newClient(m.To, "", 0, m.report.logf); connectErr == nil {
 		defer to.close()
@@ -314,7 +307,7 @@ func (m *migration) explainFailure(err error) error {
 			m.hold.isActive.Store(len(hosts) > 0)
 		}
 	}
-	return m.hold.explain(err)
+	return m.explain(err)
 }
 
 // explain adds to an error what the tool leaves set in the target.

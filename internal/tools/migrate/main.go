@@ -34,9 +34,11 @@ The source may also be an RDB file, an append-only file, or an AOF directory.
 TLS options apply to rediss://, and turn TLS on for sentinel://. Those without a prefix are for
 each side that has none with its prefix.
 
-SIGUSR1 or --cutover starts the cutover: the tool applies the remaining changes and exits.
-Until then, the target is in import-mode, if it has that mode. If the tool stops earlier, it
-prints the command that ends the mode.
+SIGUSR1 or --cutover starts the cutover: the tool closes the source to writes, applies the
+remaining changes, and disconnects the source's clients until they stay away. To open the
+source again, run redis-migrate --reopen SOURCE.
+Until the cutover, the target is in import-mode, if it has that mode. If the tool stops
+earlier, it prints the command that ends the mode.
 `
 
 // Exit codes, besides those of cmdline.Run. After a failure, running the same command again resumes the migration.
@@ -59,16 +61,24 @@ func Execute(args []string, machine *cmdline.Machine) int {
 	root := &cobra.Command{
 		Use:  "redis-migrate [options] SOURCE TARGET",
 		Long: description,
-		Args: cmdline.Operands("SOURCE", "TARGET"),
-		RunE: func(_ *cobra.Command, args []string) error {
-			if err := o.complete(args[0], args[1]); err != nil {
+		Args: func(c *cobra.Command, args []string) error {
+			if o.Reopen {
+				return cmdline.Operands("SOURCE alone")(c, args)
+			}
+			return cmdline.Operands("SOURCE", "TARGET")(c, args)
+		},
+		RunE: func(c *cobra.Command, args []string) error {
+			if c.Flags().Changed("close-source") {
+				o.CloseSource = &o.closeSource
+			}
+			if err := o.complete(args[0], args[len(args)-1]); err != nil {
 				return cmdline.Usage(err)
 			}
 			o.From.DialTimeout, o.To.DialTimeout = machine.DialTimeout, machine.DialTimeout
 			if !o.DryRun && !o.Compare {
 				machine.SurviveClosedOutput()
 			}
-			o.Cutover = handleSignals(machine, &o.hold)
+			o.Cutover = handleSignals(machine, &o.Options)
 			err := Run(&o.Options)
 			if errors.Is(err, ErrProblems) {
 				return cmdline.WithStatus(exitProblems, err)
@@ -83,16 +93,22 @@ func Execute(args []string, machine *cmdline.Machine) int {
 
 var errStopped = errors.New("stopped; run the same command again to resume")
 
-// handleSignals exits on SIGINT and SIGTERM, and returns a channel with the requests for a cutover.
-func handleSignals(machine *cmdline.Machine, h *hold) <-chan struct{} {
+// handleSignals exits on SIGINT and SIGTERM, and returns a channel with the requests for a cutover. Once the target is
+// complete, these signals only end the wait for the source's clients.
+func handleSignals(machine *cmdline.Machine, o *Options) <-chan struct{} {
 	cutover := make(chan struct{}, 1)
+	o.interrupted = make(chan struct{})
 	signals := make(chan os.Signal, 1)
 	machine.Notify(signals, append([]os.Signal{os.Interrupt, syscall.SIGTERM}, cutoverSignals...)...)
 	go func() {
 		for s := range signals {
-			if s == os.Interrupt || s == syscall.SIGTERM {
+			switch {
+			case s != os.Interrupt && s != syscall.SIGTERM:
+			case o.awaitsClients.Swap(false):
+				close(o.interrupted)
+			default:
 				// No cleanup is needed, because the next run can recover from a kill at any point.
-				fmt.Fprintln(machine.Stderr, "\nredis-migrate:", h.explain(errStopped))
+				fmt.Fprintln(machine.Stderr, "\nredis-migrate:", o.explain(errStopped))
 				machine.Exit(exitStopped)
 			}
 			select {
@@ -108,6 +124,7 @@ func handleSignals(machine *cmdline.Machine, h *hold) <-chan struct{} {
 type commandLine struct {
 	Options
 	verify, compare float64 // percentages
+	closeSource     bool
 	source, target  *cmdline.Connection
 	tls             tlsconf.Client // for a side that has no TLS options of its own
 }
@@ -119,8 +136,12 @@ func (o *commandLine) defineFlags(f *pflag.FlagSet) {
 	f.Func("cutover", "cut over when the replication lag is at most this many `BYTES`", func(s string) error {
 		return parseSize(s, &o.CutoverLag)
 	})
-	f.DurationVar(&o.Pause, "pause", 0, "pause writes on the source (CLIENT PAUSE, Redis 6.2) during the cutover "+
-		"and for this `DURATION` afterwards, e.g. 30s")
+	f.BoolVar(&o.closeSource, "close-source", false, "close the source to writes at the cutover. That is the "+
+		"default unless --match or --db leave keys behind; --close-source=false leaves it open")
+	f.DurationVar(&o.Pause, "pause", 0, "give applications this `DURATION` to switch: disconnect the source's "+
+		"clients until none has come for that long (default: 5s). A source that stays open is paused instead")
+	f.BoolVar(&o.Reopen, "reopen", false, "only let SOURCE accept writes again after a cutover; takes no TARGET")
+	f.BoolVar(&o.Users, "users", false, "copy the ACL users, with their password hashes, at the end")
 	f.BoolVar(&o.Flush, "flush", false, "allow emptying the target's databases whenever a copy starts")
 	f.BoolVar(&o.Replace, "replace", false,
 		"allow a non-empty target; keys with the same name are overwritten")
@@ -152,6 +173,9 @@ func (o *commandLine) complete(source, target string) (err error) {
 	}
 	if o.To, err = parseEndpoint(target); err != nil {
 		return fmt.Errorf("target: %w", err)
+	}
+	if o.Reopen && o.From.Path != "" {
+		return errors.New("--reopen needs a server")
 	}
 	if o.To.Path != "" {
 		return errors.New("the target must be a server; use redis-cli --rdb to write a file")
@@ -197,6 +221,12 @@ func (o *Options) checkCombination() error {
 		return errors.New("--missing-keys needs an RDB file as the source")
 	case o.MissingKeys && (o.Flush || o.Replace || o.DryRun):
 		return errors.New("--missing-keys cannot be combined with --flush, --replace or --dry-run")
+	case o.Reopen && (o.DryRun || o.Compare || o.Users || o.Flush || o.CutoverLag >= 0):
+		return errors.New("--reopen takes only the options for connecting")
+	case o.Users && (isFile || o.Compare):
+		return errors.New("--users needs a server as the source, and cannot be combined with --compare")
+	case o.CloseSource != nil && *o.CloseSource && (isFile || o.Once || o.Compare):
+		return errors.New("--close-source needs a cutover, which files, --once and --compare do not have")
 	case o.Verify > 0 && isFile:
 		return errors.New("--compare and --verify need a server as the source")
 	case o.Scope.Kinds != nil && replicates:

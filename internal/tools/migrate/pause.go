@@ -9,9 +9,9 @@ import (
 	"time"
 )
 
-// pause blocks writes on the source with CLIENT PAUSE during the cutover (the target's final catch-up), and for a
-// further period in which applications switch to the target. It works like a lease: each CLIENT PAUSE lasts for the
-// --pause duration and is renewed well before it expires. If the tool is killed, the renewals stop and the source
+// pause blocks writes on a source that the cutover does not close. It sends CLIENT PAUSE during the target's final
+// catch-up, and for a further period in which applications switch. It works like a lease: each CLIENT PAUSE lasts for
+// the --pause duration and is renewed well before it expires. If the tool is killed, the renewals stop and the source
 // accepts writes again.
 type pause struct {
 	source *client
@@ -118,7 +118,7 @@ func (m *migration) finishPause() error {
 			"happening, and %s", m.Pause, strings.Join(unpaused, " or "), advice)
 		return nil
 	}
-	m.report.logf("writes on the source stay paused for %v: %s", m.Pause, advice)
+	m.report.logf("writes on the source stay paused for %v, and then resume: %s", m.Pause, advice)
 	return nil
 }
 

@@ -26,13 +26,19 @@ func (m *migration) preflight() error {
 		return fmt.Errorf("target: %w", err)
 	}
 	defer to.close()
+	if err := m.checkOpen(to); err != nil {
+		return err
+	}
 	replays := !m.Scan && !m.Once
 	if m.source != nil {
 		if err := cmp.Or(m.checkDistinct(to), m.checkSpool()); err != nil {
 			return err
 		}
-		if err := m.checkSource(); err != nil {
+		if err := m.checkSource(to); err != nil {
 			return fmt.Errorf("source: %w", err)
+		}
+		if err := errors.Join(m.reportSettings(to), m.checkUsers(to)); err != nil {
+			return err
 		}
 	} else {
 		names, err := m.From.fileNames()
@@ -145,8 +151,11 @@ func checkPermitted(server *Endpoint, host string, commands [][]string, replays 
 }
 
 // checkSource tries the commands that the source will get later.
-func (m *migration) checkSource() error {
-	if m.Pause > 0 {
+func (m *migration) checkSource(to *client) error {
+	if err := m.planClosing(to); err != nil {
+		return err
+	}
+	if m.Pause > 0 && !m.closesSource {
 		switch _, err := m.source.run(0, "", "CLIENT", "PAUSE", "invalid", "WRITE"); {
 		case !isUnavailable(err):
 		case m.CutoverLag >= 0:

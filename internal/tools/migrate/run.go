@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"vermilion/internal/persist/aof"
@@ -29,7 +30,11 @@ type Options struct {
 	MissingKeys bool // copy only those keys of an RDB file that the target lacks
 
 	CutoverLag int64         // cut over when the lag is at most this many bytes; -1 to wait for the Cutover channel
-	Pause      time.Duration // how long writes on the source stay paused after the cutover
+	Pause      time.Duration // the time that applications get to switch; see disconnectClients and pause
+	// CloseSource says whether the cutover closes the source to writes. If it is nil, planClosing decides.
+	CloseSource *bool
+	Reopen      bool // only undo that
+	Users       bool // copy the ACL users
 
 	KeysPerSecond, BytesPerSecond int64         // 0 means no limit
 	Spool                         string        // directory for the spool; "" for the system's temporary directory
@@ -38,7 +43,19 @@ type Options struct {
 	Cutover <-chan struct{} // a value on this channel requests the cutover
 	Out     io.Writer       // receives progress and problem reports
 
-	hold hold // here, so that the handler of a signal can report it
+	// These are shared with the handler of signals.
+	hold           hold
+	sourceIsClosed atomic.Bool
+	awaitsClients  atomic.Bool   // the target is complete, and only disconnectClients is left
+	interrupted    chan struct{} // closed to end that
+}
+
+// explain adds to an error what the tool leaves set in the target and in the source.
+func (o *Options) explain(err error) error {
+	if err = o.hold.explain(err); o.sourceIsClosed.Load() {
+		return fmt.Errorf("%w. The source is closed to writes; %s", err, o.reopenAdvice())
+	}
+	return err
 }
 
 const copyWorkers = 3
@@ -55,6 +72,9 @@ type migration struct {
 	targetWasEmpty bool         // the target was empty at the start
 	targetReleased bool         // applications may be using the target; see releaseTarget
 	pause          *pause       // nil unless writes on the source are paused
+	closesSource   bool         // the cutover closes the source to writes
+	fence          *fence       // nil unless it has
+	overdue        overdueKeys  // nil unless the source is a file
 
 	search          *searchCopier
 	copiedLibraries libraries // the source's libraries in the last pass of --scan
@@ -85,7 +105,7 @@ func Run(o *Options) error {
 	m.search = &searchCopier{scope: &o.Scope, report: m.report, copied: newDefinitions()}
 	o.hold.report = m.report
 	err := m.perform()
-	if err != nil && !errors.Is(err, ErrProblems) {
+	if err != nil && !errors.Is(err, ErrProblems) && !o.Reopen {
 		return m.explainFailure(err)
 	}
 	return err
@@ -99,6 +119,9 @@ func (m *migration) perform() error {
 			return fmt.Errorf("source: %w", err)
 		}
 		defer m.source.close()
+		if o.Reopen {
+			return m.reopenSource()
+		}
 		if err := m.countKeys(); err != nil {
 			return err
 		}
@@ -173,7 +196,7 @@ func (m *migration) follow() error {
 		return err
 	}
 	m.streams = nil
-	defer m.abortPause()
+	defer m.abortCutover()
 	defer func() {
 		for _, s := range m.streams {
 			s.close()
@@ -349,7 +372,7 @@ func (m *migration) newFollower(s *stream) *follower {
 	return &follower{target: s.target, shard: s.shard, scope: &m.Scope, state: s.state, report: m.report, link: s.link,
 		checkpoint: s.checkpoint, db: s.checkpoint.DB, saved: s.checkpoint.Offset, cmdEnd: s.checkpoint.Offset,
 		queues: map[int]*slotQueue{}, dbs: map[int]bool{}, acked: map[string]string{}, dirty: map[string]bool{},
-		search: m.searchCopierOf(s), sharesTarget: m.Replace,
+		search: m.searchCopierOf(s), sharesTarget: m.Replace, overdue: m.overdue,
 		pathsDiffer:    m.source != nil && (from.deepPaths == "" || from.deepPaths != s.target.deepPaths),
 		sketchesDiffer: m.source != nil && from.redis812 != s.target.redis812}
 }
@@ -379,6 +402,7 @@ func (m *migration) run(s *stream) error {
 		changes = in.Rest()
 	}
 	f := m.newFollower(s)
+	defer f.close()
 	s.target.verify = f.verifyTarget
 	if err := f.saveCheckpoint(); err != nil {
 		return err
@@ -431,7 +455,8 @@ func (m *migration) copy(s *stream, in *rdb.Reader) error {
 func (m *migration) newCopier(n stateKeys, overwrites bool) (*copier, error) {
 	c := &copier{state: n, scope: &m.Scope, report: m.report, limit: &limiter{perSecond: m.KeysPerSecond},
 		readLimit: &limiter{perSecond: m.BytesPerSecond}, overwrites: overwrites,
-		keepsKeys: m.keepsKeys, stagesKeys: m.stagesKeys, onlyKeys: m.MissingKeys, usedDBs: m.usedDBs}
+		keepsKeys: m.keepsKeys, stagesKeys: m.stagesKeys, onlyKeys: m.MissingKeys, usedDBs: m.usedDBs,
+		overdue: m.overdue}
 	for i := range 1 + copyWorkers {
 		to, err := m.connectTarget(fmt.Sprintf("%s/%d", n, i))
 		if err != nil {

@@ -19,7 +19,7 @@ func (m *migration) scan() error {
 		return err
 	}
 	defer s.close()
-	defer m.abortPause()
+	defer m.abortCutover()
 	p, err := m.earlierCheckpoint(s)
 	if err != nil {
 		return err
@@ -79,7 +79,7 @@ func (m *migration) repeatPasses(s *stream, isEmpty bool) error {
 }
 
 // awaitCutover waits briefly before the next pass and reports whether it is time for the cutover (the switch to the
-// target). If so, and if --pause is set, it also pauses writes on the source.
+// target). If so, it also stops the writes on the source.
 func (m *migration) awaitCutover() (requested bool, err error) {
 	select {
 	case <-m.Cutover:
@@ -88,7 +88,7 @@ func (m *migration) awaitCutover() (requested bool, err error) {
 			return false, nil
 		}
 	}
-	return true, m.pauseSource()
+	return true, m.stopWrites()
 }
 
 // sourceFingerprint returns a string that changes with every write to the source. Expiration and eviction do not count

@@ -182,14 +182,13 @@ func (m *migration) finish() error {
 		m.streams[0].target.failOnRestart = false
 		err = errors.Join(err, m.releaseTarget())
 	}
+	if err == nil && m.Users {
+		err = m.copyUsers(m.streams[0].target)
+	}
 	if err != nil {
 		return err
 	}
-	err = m.finishPause()
-	if m.result(err) == nil {
-		m.report.logf("the target is complete")
-	}
-	return err
+	return m.switchClients()
 }
 
 // releaseTarget gives up the right to copy, for this run and later ones, because applications are about to write to the

@@ -136,23 +136,61 @@ func (w *writer) restorable(t rdb.Type) bool {
 	return !w.avoidRestore && w.rdbVersion >= minRestoreVersion && t.In(w.rdbVersion)
 }
 
+// canRestore is like restorable, but also looks at the value. Some releases of Redis and Valkey crash on a listpack
+// entry whose backlen they do not expect, and their version numbers do not tell which.
+func (w *writer) canRestore(r *rdb.Record) bool {
+	return w.restorable(r.Type) && (w.vermilion || !hasAmbiguousEntry(&w.dec, r))
+}
+
+// hasAmbiguousEntry is listpack.HasAmbiguousEntry for all listpacks of a buffered record.
+func hasAmbiguousEntry(dec *rdb.Decoder, r *rdb.Record) bool {
+	return r.Type.Kind() != rdb.KindString && errors.Is(dec.Record(r, ambiguityFinder{}), errAmbiguous)
+}
+
+var errAmbiguous = errors.New("an entry has an ambiguous backlen")
+
+// ambiguityFinder is an rdb.Visitor that fails with errAmbiguous.
+type ambiguityFinder struct{ rdb.Ignore }
+
+// Listpack implements rdb.Visitor.
+func (ambiguityFinder) Listpack(pack []byte) error {
+	if listpack.HasAmbiguousEntry(pack) {
+		return errAmbiguous
+	}
+	return nil
+}
+
+// ExpiringPack implements rdb.Visitor.
+func (f ambiguityFinder) ExpiringPack(pack []byte) error { return f.Listpack(pack) }
+
+// StreamPack implements rdb.Visitor.
+func (f ambiguityFinder) StreamPack(_ rdb.StreamID, pack []byte) error { return f.Listpack(pack) }
+
 // record appends the commands for a key to w.script. It is safe to repeat the whole sequence, because the commands
 // replace any existing value, or with keepsKeys fail with BUSYKEY.
 func (w *writer) record(r *rdb.Record) error {
 	w.begin(r)
-	if (r.Type.Kind() == rdb.KindString && !w.keepsKeys && !w.compresses) || !w.restorable(r.Type) {
+	isString := r.Type.Kind() == rdb.KindString
+	restores := w.restorable(r.Type) && (!isString || w.keepsKeys || w.compresses)
+	// The payload gets a new checksum, and Redis by default takes its structure on trust.
+	if restores && !isString {
+		var check rdb.Visitor = ambiguityFinder{}
+		if w.vermilion {
+			check = rdb.Ignore{}
+		}
+		if err := w.dec.Record(r, check); errors.Is(err, errAmbiguous) {
+			restores = false
+		} else if err != nil {
+			return err
+		}
+	}
+	if !restores {
 		w.clear()
 		if err := w.dec.Record(r, (*visitor)(w)); err != nil {
 			return err
 		}
 		w.end()
 		return nil
-	}
-	// The payload gets a new checksum, and Redis by default takes its structure on trust.
-	if r.Type.Kind() != rdb.KindString {
-		if err := w.dec.Record(r, rdb.Ignore{}); err != nil {
-			return err
-		}
 	}
 	payload := append(make([]byte, 0, len(r.Raw)+11), r.Type.Byte())
 	payload = rdb.AppendFooter(append(payload, r.Raw...), 0, max(r.Type.Since(), minRestoreVersion-1))
