@@ -90,7 +90,7 @@ func TestNodesRecordTheirMembers(t *testing.T) {
 		s.must(s.machine("a").send("RAFT", "SWITCH", "x:6379"))
 		s.mustReach(func(s *site) error {
 			for _, m := range s.machines("abcxyz") {
-				if text := m.config(); !strings.Contains(text, "raft-standby-nodes a:") {
+				if text := m.config(); !strings.Contains(text, `raft-standby-nodes "a:`) {
 					return errors.New(m.Name + " has " + text)
 				}
 			}

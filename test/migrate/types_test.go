@@ -225,6 +225,7 @@ func testTypes(t *testing.T, source, target *session, mode string) {
 		c.runOnAll(t, source, c.change)
 	}
 	r.cutOver()
+	start(t, "--reopen", from).awaitExit(0) // some of the reads below are write commands
 	source = source.session(t)
 	start(t, "--compare", "100", from, target.address()).awaitExit(0)
 

@@ -101,7 +101,9 @@ func TestChanges(t *testing.T) {
 		in      []string
 		want    []string
 	}{
-		{"as they are", Scope{}, false, []string{"SELECT 1", "MULTI", "INCR a", "RENAME a b", "EXEC", "PING"}, []string{"0: INCR a", "0: RENAME a b"}},
+		{"as they are, but with a check that the key has not expired", Scope{}, false,
+			[]string{"SELECT 1", "MULTI", "INCR a", "RENAME a b", "EXEC", "PING"},
+			[]string{"0: INCR a", "0: PTTL a", "0: RENAME a b", "0: SADD n:again 1 a", "0: SADD n:again 1 b"}},
 		{"taken apart", Scope{}, true, []string{"DEL a b", "MSET a 1 b 2"}, []string{at(a, "DEL a"), at(a, "MSET a 1"), at(b, "DEL b"), at(b, "MSET b 2")}},
 		{"copied again", Scope{}, true, []string{"SMOVE a b m", "SADD a x", "SET {b} 1"}, []string{at(a, "SADD n:again{"+crc.SlotTag(a)+"} 0 a"), at(b, "SADD n:again{"+crc.SlotTag(b)+"} 0 b"), at(b, "SET {b} 1")}},
 		{"what reads them, too", Scope{}, true, []string{"LMOVE a b LEFT LEFT", "SUNIONSTORE {a}x {a}y a"}, []string{at(a, "SADD n:again{"+crc.SlotTag(a)+"} 0 a"), at(a, "SADD n:again{"+crc.SlotTag(a)+"} 0 {a}x"), at(b, "SADD n:again{"+crc.SlotTag(b)+"} 0 b")}},
