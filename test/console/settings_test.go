@@ -38,7 +38,7 @@ func TestSettingsOfDurableCluster(t *testing.T) {
 	awaitParameter(t, second.Client(t), "maxmemory-samples", "7")
 
 	follower := c.Shards[1].Others(second)[0]
-	follower.Client(t).Must(t, "CONFIG", "SET", "slowlog-max-len", "4711")
+	follower.Client(t).Must(t, "CONFIG", "SET", "repl-backlog-ttl", "4711")
 	p.choose("[aria-label=Node]", follower.Addr)
 	p.sees("4711")
 	p.change("maxmemory", "123456789")
@@ -47,14 +47,14 @@ func TestSettingsOfDurableCluster(t *testing.T) {
 	awaitParameter(t, second.Client(t), "maxmemory", "123456789")
 	awaitParameter(t, first.Client(t), "maxmemory", "0")
 
-	p.change("slowlog-max-len", "99")
+	p.change("repl-backlog-ttl", "99")
 	p.sees("It lasts until a restart")
 	p.choose("dialog [name=scope]", "all 6 nodes")
 	p.press("dialog .primary")
-	p.sees("slowlog-max-len was changed.") // the nodes have the value before the page has their replies
+	p.sees("repl-backlog-ttl was changed.") // the nodes have the value before the page has their replies
 	for _, g := range c.Shards {
 		for _, n := range g.Nodes {
-			awaitParameter(t, n.Client(t), "slowlog-max-len", "99")
+			awaitParameter(t, n.Client(t), "repl-backlog-ttl", "99")
 		}
 	}
 
