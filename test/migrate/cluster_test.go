@@ -91,6 +91,7 @@ func testClusters(t *testing.T, bin oracle.Binary) {
 		r.cutOver()
 		same(t, source, target)
 	}
+	start(t, "--reopen", two.address()).awaitExit(0)
 	r = start(t, "--flush", two.address(), last.address())
 	r.awaitOutput("replicating changes")
 	reshard(t, two)

@@ -498,6 +498,7 @@ func TestUnordered(t *testing.T) {
 }
 
 // TestRepairable checks that repairable defects are accepted in files, but rejected in payloads as in Redis.
+// Real servers write a stream node without live entries, so a payload may have one too.
 func TestRepairable(t *testing.T) {
 	deleted := new(fileBuilder).len(1).raw(16).id(1, 1)
 	deleted.text(pack("0", "1", "1", "f", "0", "3", "0", "0", "v", "4"))
@@ -505,11 +506,11 @@ func TestRepairable(t *testing.T) {
 	for name, c := range map[string]struct {
 		typ    byte
 		value  *fileBuilder
-		reason Reason
+		reason error
 	}{
 		"times out of order":   {23, new(fileBuilder).text(pack("a", "1", "9", "b", "2", "5")), ReasonHashListpack},
 		"the last expires":     {23, new(fileBuilder).text(pack("a", "1", "0", "b", "2", "5")), ReasonHashListpack},
-		"only deleted entries": {19, deleted, ReasonStreamListpack},
+		"only deleted entries": {19, deleted, nil},
 	} {
 		file := newFile("REDIS0012").key(c.typ, "k").raw(c.value.b...)
 		if _, _, err := readAll(bytes.NewReader(file.end()), ReadOptions{}, true); err != nil {
