@@ -27,7 +27,8 @@ func DropCache(f File) {
 	const largestPage = 2 << 20
 	if own, ok := f.(*file); ok {
 		if info, err := own.Stat(); err == nil && info.Size() > largestPage {
-			_ = unix.Fadvise(int(own.Fd()), 0, (info.Size()-1)&^(largestPage-1), unix.FADV_DONTNEED) // it is only advice
+			length := (info.Size() - 1) &^ (largestPage - 1)
+			_ = unix.Fadvise(int(own.Fd()), 0, length, unix.FADV_DONTNEED) // it is only advice
 		}
 	}
 }
