@@ -3,6 +3,7 @@ package command
 import (
 	"bytes"
 	"slices"
+	"sync/atomic"
 
 	"vermilion/internal/config"
 	"vermilion/internal/storage/entry"
@@ -13,6 +14,23 @@ import (
 type Fieldsets struct {
 	byName map[string]fieldset
 	Memory int // approximate size of all fieldsets, in bytes
+	// Version differs after each change. It is 0 for the zero value.
+	Version uint64
+}
+
+var lastFieldsetsVersion atomic.Uint64
+
+// Definitions returns, for each fieldset, its name and its fields as HIMPORT PREPARE has listed them.
+func (f *Fieldsets) Definitions() (all [][][]byte) {
+	for name, set := range f.byName {
+		definition := make([][]byte, 1+len(set.fields))
+		definition[0] = []byte(name)
+		for _, field := range set.fields {
+			definition[1+field.valueIndex] = field.name
+		}
+		all = append(all, definition)
+	}
+	return all
 }
 
 // fieldset is a list of fields, sorted by name. HIMPORT SET inserts the fields into the hash in that order. The client,
@@ -34,14 +52,23 @@ func (f *Fieldsets) drop(name []byte) bool {
 	if found {
 		delete(f.byName, string(name))
 		f.Memory -= set.memory
+		f.Version = lastFieldsetsVersion.Add(1)
 	}
 	return found
 }
 
 // himportPrepare implements HIMPORT PREPARE fieldset field [field ...].
 func himportPrepare(c *Ctx) {
+	if c.Fieldsets.Prepare(c.Args[2], c.Args[3:]) {
+		c.OK()
+	} else {
+		c.Error("ERR duplicate field name in fieldset")
+	}
+}
+
+// Prepare defines a fieldset with at least one field. It returns false instead if a field occurs twice.
+func (f *Fieldsets) Prepare(name []byte, args [][]byte) bool {
 	const overhead = 64 // approximate overhead per field, in bytes
-	name, args := c.Args[2], c.Args[3:]
 	set := fieldset{fields: make([]fieldsetField, len(args)), memory: len(name) + overhead}
 	for i, field := range args {
 		set.fields[i] = fieldsetField{bytes.Clone(field), i}
@@ -50,18 +77,17 @@ func himportPrepare(c *Ctx) {
 	slices.SortFunc(set.fields, func(x, y fieldsetField) int { return bytes.Compare(x.name, y.name) })
 	for i := range set.fields[1:] {
 		if bytes.Equal(set.fields[i].name, set.fields[i+1].name) {
-			c.Error("ERR duplicate field name in fieldset")
-			return
+			return false
 		}
 	}
-	f := c.Fieldsets
 	f.drop(name)
 	if f.byName == nil {
 		f.byName = map[string]fieldset{}
 	}
 	f.byName[string(name)] = set
 	f.Memory += set.memory
-	c.OK()
+	f.Version = lastFieldsetsVersion.Add(1)
+	return true
 }
 
 func himportDiscard(c *Ctx) {

@@ -219,3 +219,11 @@ func (c *Config) checkRaftChange(p *Param, value string) error {
 func errRefusedInRaftGroup(setting Pair) error {
 	return fmt.Errorf("'%s %s' is not allowed in a Raft group", setting.Name, setting.Value)
 }
+
+// ProxyLoops returns the number of event loops for raft-proxy-port, on a node with the given number for commands.
+func (c *Config) ProxyLoops(loops int) int {
+	if c.RaftProxyPort == 0 {
+		return 0
+	}
+	return (loops + 1) / 2
+}

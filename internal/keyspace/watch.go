@@ -111,6 +111,9 @@ func (st *Stripe) unwatch(it *watch) {
 // because otherwise another worker can change a key at any moment.
 func (wr *Watcher) Changed() bool { return wr.changed.Load() }
 
+// SetChanged makes Changed return true until Unwatch.
+func (wr *Watcher) SetChanged() { wr.changed.Store(true) }
+
 // Expired reports whether a watched key has expired since it was watched. All the keys must be locked.
 func (wr *Watcher) Expired(w *Worker) bool {
 	for _, it := range wr.watches {

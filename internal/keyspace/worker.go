@@ -42,6 +42,7 @@ type Worker struct {
 	ImportSource bool              // the client has set CLIENT IMPORT-SOURCE and can access expired keys
 	Writing      bool              // the handler of a write command is running; see ExpireOnWrite
 	Record       Record            // buffer in which Hooks.Log serializes the commands to propagate
+	OnUnit       func(r *Record)   // if not nil, adds to Record after each unit, before another worker can commit it
 	LogTo        LogTarget         // where commands are propagated: to the AOF, the replicas, or both
 	Ready        []ReadyKey        // keys that the current command has changed and that blocked commands wait for
 	Debt         backpressure.Debt // items that the worker has added to overloaded background queues

@@ -46,6 +46,9 @@ type Record struct {
 	// ReplicatedBytes is the total size of the commands that the worker has logged for replicas, excluding SELECT. Only
 	// the worker's owner uses it.
 	ReplicatedBytes int64
+	// Receipts is what Worker.OnUnit has added for the other nodes of a Raft group. ReceiptLink belongs to it too.
+	Receipts    []byte
+	ReceiptLink uint64
 }
 
 // Borrowed is an argument that belongs at the offset At of Record.Text.
@@ -148,7 +151,11 @@ func (w *Worker) beginRecord() { w.buffer.mu.Lock() }
 // the buffer.
 func (w *Worker) endRecord() {
 	b := &w.buffer
-	b.pending = len(b.locked) != 0 && len(w.Record.Text) < maxBufferedBytes && len(w.Record.Borrowed) == 0
+	if w.OnUnit != nil {
+		w.OnUnit(&w.Record)
+	}
+	size := len(w.Record.Text) + len(w.Record.Receipts)
+	b.pending = len(b.locked) != 0 && size < maxBufferedBytes && len(w.Record.Borrowed) == 0
 	b.hasLogged = true
 	if w.s.changeOffsets != nil {
 		for _, m := range b.locked {
@@ -213,6 +220,9 @@ func (w *Worker) commitLocked(caller *Worker) (offset int64) {
 	}
 	if cap(r.Text) > maxRetainedUnitBytes {
 		r.Text, r.Commands, r.Borrowed = nil, nil, nil
+	}
+	if r.Receipts = r.Receipts[:0]; cap(r.Receipts) > maxRetainedUnitBytes {
+		r.Receipts = nil
 	}
 	for _, bucket := range b.buckets {
 		bucket.Store(nil)

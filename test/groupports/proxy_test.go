@@ -1,18 +1,19 @@
 package groupports
 
 import (
+	"context"
 	"encoding/binary"
-	"fmt"
 	"io"
 	"net"
+	"net/netip"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
-	"github.com/libp2p/go-yamux/v5"
-
+	"vermilion/internal/net/netpoll"
+	"vermilion/internal/proxy"
 	"vermilion/internal/server/durable/nodeauth"
 	"vermilion/test/grouptest"
 	"vermilion/test/grouptest/simulated"
@@ -85,7 +86,7 @@ func dialBus(t *testing.T, n *grouptest.Node, password, address string) (c *orac
 		return nil, err.Error()
 	}
 	c = oracle.NewClient(conn)
-	const handshake = `{"databases":16,"service":"proxy"}`
+	const handshake = `{"databases":16,"service":"relay"}`
 	frame := binary.LittleEndian.AppendUint32(nil, uint32(len(handshake)))
 	var size uint32
 	if err := c.Write(append(frame, handshake...)); err != nil {
@@ -98,37 +99,26 @@ func dialBus(t *testing.T, n *grouptest.Node, password, address string) (c *orac
 	if string(text) != "{}" {
 		return nil, string(text)
 	}
-	stream := openStream(t, conn)
-	fmt.Fprintf(stream, `{"remote":%q,"local":"10.0.0.1:1"}`, address)
-	if _, err := stream.Read(make([]byte, 1)); err != nil {
-		return nil, "the client is refused"
-	}
-	return oracle.NewClient(stream), ""
+	return oracle.NewClient(openSession(t, conn, netip.MustParseAddrPort(address))), ""
 }
 
-// openStream plays a follower on a link, and returns the stream for a client.
-func openStream(t *testing.T, link net.Conn) net.Conn {
+// openSession plays a follower on a link, and returns the connection of its only client.
+func openSession(t *testing.T, link net.Conn, address netip.AddrPort) net.Conn {
 	t.Helper()
-	session, err := yamux.Client(link, nil, nil)
+	ours, theirs := net.Pipe()
+	r, err := proxy.New(proxy.Config{
+		Loops: 1, Options: netpoll.Options{Portable: true}, ElectionTimeout: time.Second, MaxMemory: 1 << 30,
+		Dial: func(context.Context, string) (net.Conn, error) { return link, nil }, Logf: t.Logf,
+	})
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Cleanup(func() { session.Close() })
-	open := func() net.Conn {
-		stream, err := session.Open(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		return stream
+	t.Cleanup(r.Close)
+	r.SetLeader("leader")
+	if err := r.Poll.AdoptAs(theirs, netpoll.Info{Remote: address, Local: address}, nil); err != nil {
+		t.Fatal(err)
 	}
-	control := open()
-	go func() {
-		ping, pong := make([]byte, 1), make([]byte, 28)
-		for _, err := control.Read(ping); err == nil; _, err = control.Read(ping) {
-			control.Write(pong)
-		}
-	}()
-	return open()
+	return ours
 }
 
 // An operator adds requirepass and restarts the nodes, which closes a Redis server.
@@ -186,7 +176,6 @@ func TestLeaderJudgesTheClientsAddress(t *testing.T) {
 			password, address, want string
 		}{
 			{g.leader, "wrong", "192.0.2.1:5", "wrong password"},
-			{g.leader, "secret", "", "the client is refused"},
 			{g.follower, "secret", "192.0.2.1:5", "does not serve as the leader"},
 		} {
 			if _, verdict := dialBus(t, c.to, c.password, c.address); !strings.Contains(verdict, c.want) {
@@ -252,24 +241,23 @@ func TestStoppingRelayDeliversLargeReply(t *testing.T) {
 
 func TestProxyFollowsFailures(t *testing.T) {
 	simulate(t, grouptest.Options{}, func(t *testing.T, g *group) {
-		connect := func() *oracle.Client {
-			g.assignRoles()
-			c := g.dial(g.follower.ProxyAddr)
-			oracle.WantPart(t, c, "master", "ROLE")
-			return c
-		}
-		c := connect()
+		c := g.dial(g.follower.ProxyAddr)
+		oracle.WantPart(t, c, "master", "ROLE")
 		g.leader.Pause(t)
-		wantClosed(t, c)
+		oracle.Want(t, c, "1", "INCR", "n")
 		g.leader.Resume(t)
 
-		c = connect()
+		g.assignRoles()
+		c = g.dial(g.follower.ProxyAddr)
+		oracle.Want(t, c, "2", "INCR", "n")
 		simulated.PowerOff(t, g.leader)
-		wantClosed(t, c)
-		oracle.Want(t, g.dial(g.follower.ProxyAddr), "OK", "SET", "k", "v") // it waits for the election
+		oracle.Want(t, g.dial(g.follower.ProxyAddr), "3", "INCR", "n") // it waits for the election
+		oracle.Want(t, c, "4", "INCR", "n")
 		g.leader.Start(t)
 
-		c = connect()
+		g.assignRoles()
+		c = g.dial(g.follower.ProxyAddr)
+		oracle.Want(t, c, "5", "INCR", "n")
 		g.Isolate(g.follower)
 		wantClosed(t, c)
 		c = g.dial(g.follower.ProxyAddr)

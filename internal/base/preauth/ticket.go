@@ -12,6 +12,10 @@ import (
 // a handshake.
 const HandshakeBytes = 24 << 10
 
+// EvictionReply is the last reply to a client that is closed because it has not authenticated.
+const EvictionReply = "-ERR not authenticated in time: auth-timeout has expired, or the server needs room " +
+	"for other connections\r\n"
+
 type state uint32
 
 const (

@@ -30,6 +30,7 @@ type Conn struct {
 	DropAbandoned bool
 	client        clientWatch
 	onHangup      func() // see OnHangup
+	onEOF         func() // see OnEOF
 
 	loop *Loop
 	link link
@@ -71,7 +72,7 @@ type Conn struct {
 	writeFailed  atomic.Bool // set by the writer of a stream
 }
 
-// link is the transport of a connection: a descriptor in an epoll set, or a net.Conn with its goroutines.
+// link is the transport of a connection: a descriptor in an epoll set, a net.Conn with its goroutines, or a Carrier.
 type link interface {
 	// start starts delivering input. It is called after Handler.Open, and again after the connection has migrated to
 	// another loop.
@@ -190,7 +191,10 @@ func (c *Conn) noteSent() {
 }
 
 // SupportsZeroCopy reports whether WritePinned and UseReceiveBuffer may be used.
-func (c *Conn) SupportsZeroCopy() bool { return c.link.netConn() == nil }
+func (c *Conn) SupportsZeroCopy() bool {
+	_, isCarried := c.link.(*Carried)
+	return c.link.netConn() == nil && !isCarried
+}
 
 // WritePinned inserts p into the output without copying it. It must be called between Begin and End.
 //
@@ -230,7 +234,7 @@ func (c *Conn) CloseAfterReply() {
 
 // HungUp asks the kernel whether the peer has closed or reset the connection, so it detects a hangup that the loop has
 // not seen yet. It is safe to call from any goroutine until Handler.Closed returns. With the portable transport, it
-// knows only of the hangups of Relayed connections.
+// knows of no hangup, and for a Carried connection, of those that have been reported.
 func (c *Conn) HungUp() bool { return c.link.hungUp() }
 
 // Closing reports whether Close or CloseAfterReply has been called.

@@ -72,6 +72,11 @@
 // consumed, and a writer that takes the queued output. It behaves differently from epoll in two ways: an idle
 // connection has a 4 KiB read buffer, and a paused connection detects a hangup only while less than 64 KiB are unread.
 //
+// # Carried connections
+//
+// A [Carried] connection has no socket. Its [Carrier] passes its bytes through another connection of the same loop, so
+// that many clients share each system call. A [Pipe] joins two loops of one process in the same way.
+//
 // # TLS
 //
 // For [Poll.ListenSecure], the handshake runs on its own goroutine, and the connection then joins a loop. On Linux the

@@ -326,6 +326,9 @@ func (f *fdConn) readAheadLen() int {
 func (f *fdConn) hangUp() {
 	f.reportEOF()
 	switch {
+	case f.onEOF != nil:
+		f.unhandled &= unix.EPOLLOUT
+		f.onEOF()
 	case f.dirty:
 		f.unhandled |= unix.EPOLLRDHUP
 		f.requeue()

@@ -58,36 +58,18 @@ func inspect(nc net.Conn) network.State {
 	return network.State{}
 }
 
-// HasHungUp reports whether the peer has closed or reset a TCP connection, even if there is unread input. nc may use
-// TLS, and must not belong to a loop. Of the operating systems, only Linux tells that.
-func HasHungUp(nc net.Conn) bool { return inspect(nc).HungUp || kernelHasHangup(nc) }
+// Hangup describes the hangup of the peer, if there was one, even behind unread input. Of the operating systems, only
+// Linux tells that.
+func (c *Conn) Hangup() (h Hangup, ok bool) { return c.link.hangup() }
 
-// DescribeHangup describes a connection for which HasHungUp has become true, or whose input has ended.
-func DescribeHangup(nc net.Conn) Hangup {
-	if state := inspect(nc); state.HungUp {
-		return hangupOf(state)
-	}
-	return describeKernelHangup(nc)
-}
+// OnEOF keeps the connection open after the end of its input, and calls f then, possibly more than once. Output that
+// the peer no longer takes is dropped. The connection must not be paused with the rule Drop.
+func (c *Conn) OnEOF(f func()) { c.onEOF, c.outlivesPeer = f, true }
 
 // IsUnreachable reports whether a connection has ended with err because the peer could not be reached.
 func IsUnreachable(err error) bool {
 	return errors.Is(err, syscall.ETIMEDOUT) || errors.Is(err, syscall.EHOSTUNREACH) ||
 		errors.Is(err, syscall.ENETUNREACH)
-}
-
-// A Relayed connection leads to a client of another server, which reports the client's hangup apart from its input.
-// Any goroutine may call the methods, and they may call their arguments on any goroutine.
-type Relayed interface {
-	net.Conn
-	// Hangup returns the report, if it has arrived.
-	Hangup() (h Hangup, ok bool)
-	// OnHangup registers a function to call when the report has arrived.
-	OnHangup(f func())
-	// IsCurrent reports whether any hangup would be known by now, unless it is very recent.
-	IsCurrent() bool
-	// WhenCurrent calls f once any hangup before this call is known, or when the connection has failed.
-	WhenCurrent(f func())
 }
 
 // clientState is what a connection knows of its client.
@@ -227,20 +209,22 @@ func (c *Conn) noteProgress(consumed int) {
 // its locks. If the result is false, Data must consume nothing. The connection is then closed, or the input is
 // delivered again when the state of the client is known.
 func (c *Conn) MayRun() bool {
-	s, isStream := c.link.(*stream)
+	_, isStream := c.link.(*stream)
+	carried, isCarried := c.link.(*Carried)
 	w := &c.client
 	w.checkedAt = c.updateWait()
 	isCurrent := c.IsCurrent() // before checkClient, because it vouches only for the reports that have arrived by now
 	eventsAreOld := w.checkedAt-time.Duration(c.loop.lastTurn.Load()) >= ShortestTimeout
-	if isStream || eventsAreOld || (w.incomplete && w.waited >= LongStall) { // the FIN follows a large value
+	finIsDue := w.incomplete && w.waited >= LongStall // it follows a large value
+	if isStream || isCarried || eventsAreOld || finIsDue {
 		c.checkClient()
 	}
 	switch {
 	case w.state == clientGaveUp:
 		c.CloseAfterReply()
 		return false
-	case w.state == clientConnected && isStream && s.relayed != nil:
-		return s.confirmClient(isCurrent)
+	case w.state == clientConnected && isCarried:
+		return carried.confirmClient(isCurrent)
 	}
 	return true
 }
@@ -258,31 +242,14 @@ func (c *Conn) MayContinue(waited time.Duration) bool {
 	return w.state != clientGaveUp
 }
 
-// IsCurrent reports whether HungUp would know of any hangup by now, unless it is very recent. Only a Relayed connection
+// IsCurrent reports whether HungUp would know of any hangup by now, unless it is very recent. Only a Carried connection
 // can lag behind. Any goroutine may call it.
 func (c *Conn) IsCurrent() bool {
-	s, isStream := c.link.(*stream)
-	return !isStream || s.relayed == nil || s.relayed.IsCurrent()
+	carried, ok := c.link.(*Carried)
+	return !ok || carried.carrier.IsCurrent()
 }
 
-// WhenCurrent calls Relayed.WhenCurrent. IsCurrent must have returned false. Any goroutine may call it.
-func (c *Conn) WhenCurrent(f func()) { c.link.(*stream).relayed.WhenCurrent(f) }
-
-// confirmClient reports whether a relayed client was connected a moment ago. If that is unknown, it pauses the
-// connection until it is known.
-func (s *stream) confirmClient(isCurrent bool) bool {
-	if s.confirmed || isCurrent {
-		s.confirmed = false
-		return true
-	}
-	s.Pause(Pause{Hangup: RunUnlessAbandoned})
-	s.relayed.WhenCurrent(func() {
-		s.loop.Post(func() {
-			s.confirmed = true
-			s.ResumeRead()
-		})
-	})
-	return false
-}
+// WhenCurrent calls Carrier.WhenCurrent. IsCurrent must have returned false. Any goroutine may call it.
+func (c *Conn) WhenCurrent(f func()) { c.link.(*Carried).carrier.WhenCurrent(f) }
 
 func (p *Poll) uptime() time.Duration { return time.Since(p.began) }

@@ -12,25 +12,6 @@ import (
 	"vermilion/internal/base/network"
 )
 
-func kernelHasHangup(nc net.Conn) (hungUp bool) {
-	withDescriptor(nc, func(fd int) { hungUp = socketHasHungUp(fd) })
-	return hungUp
-}
-
-// MayHideHangup reports whether so much input is unread that the peer may be unable to send its FIN.
-func MayHideHangup(nc net.Conn) bool {
-	const limit = 32 << 10 // half of the initial receive window
-	unread := 0
-	withDescriptor(nc, func(fd int) { unread, _ = unix.IoctlGetInt(fd, unix.SIOCINQ) })
-	return unread >= limit
-}
-
-func describeKernelHangup(nc net.Conn) Hangup {
-	h := untimed
-	withDescriptor(nc, func(fd int) { h = describeSocketHangup(fd) })
-	return h
-}
-
 // innermost returns the connection beneath any TLS and buffering.
 func innermost(nc net.Conn) net.Conn {
 	if ahead, ok := nc.(*ReadAhead); ok {
@@ -43,15 +24,6 @@ func innermost(nc net.Conn) net.Conn {
 		nc = transport.Conn
 	}
 	return nc
-}
-
-// withDescriptor calls f with the descriptor of a TCP connection, unless it is closed.
-func withDescriptor(nc net.Conn, f func(fd int)) {
-	if tcp, ok := innermost(nc).(*net.TCPConn); ok {
-		if raw, err := tcp.SyscallConn(); err == nil {
-			_ = raw.Control(func(fd uintptr) { f(int(fd)) })
-		}
-	}
 }
 
 func (f *fdConn) hungUp() bool { return socketHasHungUp(f.fd) }

@@ -123,41 +123,6 @@ func TestScriptOnUnixSocketAfterStall(t *testing.T) {
 	expect(t, client, "1")
 }
 
-// catchingUp is a Relayed connection whose link catches up, and reports a hangup, just as IsCurrent is called.
-type catchingUp struct {
-	net.Conn
-	reported bool
-}
-
-func (c *catchingUp) Hangup() (Hangup, bool) { return Abandoned, c.reported }
-func (c *catchingUp) OnHangup(func())        {}
-func (c *catchingUp) WhenCurrent(f func())   { f() }
-
-func (c *catchingUp) IsCurrent() bool {
-	c.reported = true
-	return true
-}
-
-func TestHangupReportedDuringMayRun(t *testing.T) {
-	mayRun := make(chan bool, 1)
-	p := start(t, 1, &funcs{
-		open: func(c *Conn) { c.DropAbandoned = true },
-		data: func(c *Conn, _ []byte) int {
-			mayRun <- c.MayRun()
-			return 0
-		},
-	}, Options{})
-	client, served := net.Pipe()
-	defer client.Close()
-	if err := p.Adopt(&catchingUp{Conn: served}, nil); err != nil {
-		t.Fatal(err)
-	}
-	send(t, client, "1")
-	if receive(t, mayRun) {
-		t.Error("the input of a client that has given up may run")
-	}
-}
-
 // A handler pauses with one rule, and later with another. The second pause must notice the hangup of the first.
 func TestHangupOutlastsAPause(t *testing.T) {
 	eachTransport(t, func(t *testing.T, opts Options) {

@@ -120,14 +120,31 @@ func (p *Poll) Adopt(nc net.Conn, data any) error {
 
 // AdoptAs is like Adopt, but the caller describes the connection, for example because it comes through a proxy.
 func (p *Poll) AdoptAs(nc net.Conn, info Info, data any) error {
-	l := p.loops[p.nextLoop.Add(1)%uint32(len(p.loops))]
-	if _, ok := nc.(Relayed); ok { // it cannot migrate when the load rises
-		l.assigned.Add(1)
-	} else {
-		l = p.pickLoop(l.Index)
-	}
+	return p.pickLoop(p.NextLoop().Index).adopt(nc, info, data)
+}
+
+// NextLoop returns each of the loops in turn, even those that are not active. It is for connections that cannot migrate
+// when the load rises.
+func (p *Poll) NextLoop() *Loop { return p.loops[p.nextLoop.Add(1)%uint32(len(p.loops))] }
+
+// Adopt is like Poll.Adopt, but adds nc to this loop. Any goroutine may call it.
+func (l *Loop) Adopt(nc net.Conn, data any) error {
+	l.assigned.Add(1)
+	return l.adopt(nc, InfoOf(nc), data)
+}
+
+// IsPortable returns Options.Portable.
+func (p *Poll) IsPortable() bool { return p.opts.Portable }
+
+// adopt adds nc to a loop that has counted it as assigned.
+func (l *Loop) adopt(nc net.Conn, info Info, data any) error {
 	if l.Post(func() {
-		c := newConn(l, nc, info)
+		var c *Conn
+		if end, ok := nc.(*pipeEnd); ok {
+			c = end.attach(l, info)
+		} else {
+			c = newConn(l, nc, info)
+		}
 		c.UserData = data
 		l.register(c)
 	}) {

@@ -35,11 +35,8 @@ const (
 //
 // A writer goroutine starts with the first output. It then stays, because a new one would have to grow its stack again.
 type stream struct {
-	Conn
+	fedConn
 	nc net.Conn
-
-	relayed   Relayed // nc, or nil if it is not of that type
-	confirmed bool    // see confirmClient
 
 	// buf, n and err hold the result of the last Read. The loop owns them from the reader's Post until the loop sends
 	// on grant. At all other times, the reader owns them.
@@ -49,7 +46,6 @@ type stream struct {
 
 	grant   chan struct{} // hands the read buffer back to the reader; capacity 1; closed by release
 	granted bool          // the reader owns the buffer; accessed only by the loop
-	sawEOF  bool          // the input has ended
 
 	mu       sync.Mutex
 	queue    chunks        // the writer takes the whole queue at once
@@ -62,18 +58,14 @@ type stream struct {
 }
 
 func newStream(l *Loop, nc net.Conn, info Info) *Conn {
-	s := &stream{Conn: Conn{Info: info, loop: l}, nc: nc, grant: make(chan struct{}, 1)}
-	s.link = s
-	s.relayed, _ = nc.(Relayed)
+	s := &stream{nc: nc, grant: make(chan struct{}, 1)}
+	s.Info, s.loop, s.link = info, l, s
 	return &s.Conn
 }
 
 func (s *stream) start() error {
 	s.buf = make([]byte, streamReadMin)
 	s.granted, s.started = true, true
-	if s.relayed != nil {
-		s.relayed.OnHangup(func() { s.loop.Post(s.handleHangup) })
-	}
 	s.loop.poll.done.Go(crash.Guarded(s.readAll))
 	return nil
 }
@@ -93,18 +85,9 @@ func (s *stream) descriptor() int {
 	return fd
 }
 
-func (s *stream) hungUp() bool {
-	if s.relayed == nil {
-		return inspect(s.nc).HungUp
-	}
-	_, ok := s.relayed.Hangup()
-	return ok
-}
+func (s *stream) hungUp() bool { return inspect(s.nc).HungUp }
 
 func (s *stream) hangup() (Hangup, bool) {
-	if s.relayed != nil {
-		return s.relayed.Hangup()
-	}
 	if state := inspect(s.nc); state.HungUp {
 		return hangupOf(state), true
 	}
@@ -196,60 +179,11 @@ func (s *stream) deliver() {
 	s.updateReading()
 }
 
-// handleHangup closes the connection after its replies, once no more input is to run. The peer must have hung up.
-func (s *stream) handleHangup() {
-	if s.Closing() {
-		return
-	}
-	s.checkClient()
-	s.reportHangup()
-	s.reportEOF()
-	switch {
-	case s.client.state == clientGaveUp, s.paused && s.pause.Hangup == Drop:
-		s.sawEOF = true
-		s.CloseAfterReply()
-	case s.paused, !s.sawEOF:
-	case s.resumed: // the input has yet to be delivered
-		s.loop.Post(s.handleHangup)
-	default:
-		s.CloseAfterReply()
-	}
-}
-
-// take appends p to the unconsumed input and delivers that input, unless the connection is paused.
-func (s *stream) take(p []byte) {
-	l, c := s.loop, &s.Conn
-	if c.InputLen() == 0 && !c.paused {
-		l.deliver(c, p, false)
-		return
-	}
-	unread := c.input[c.off:]
-	need := max(len(unread)+len(p), c.want)
-	switch {
-	case cap(c.input)-c.off >= need:
-	case cap(c.input) >= need:
-		c.input, c.off = append(c.input[:0], unread...), 0
-	case need == c.want:
-		l.replaceInput(c, unread, need)
-	default:
-		l.replaceInput(c, unread, len(unread)+max(len(unread), len(p)))
-	}
-	c.input = append(c.input, p...)
-	if c.paused {
-		c.reportInput()
-		return
-	}
-	l.deliver(c, c.input[c.off:], true)
-}
-
 // updateReading lets the reader continue if the handler accepts input. The reader also continues on a paused
 // connection, so that it can detect EOF, but only until pausedMax bytes are unconsumed (see BufferInput).
 func (s *stream) updateReading() {
-	if s.sawEOF || (s.paused && (s.hungUp() || s.DropsOutput())) {
-		s.loop.Post(s.handleHangup)
-	}
-	isFull := (s.hasEnough || (s.paused && !s.buffers())) && s.InputLen() >= pausedMax
-	if s.granted || !s.started || s.Closing() || isFull {
+	s.recheckHangup()
+	if s.granted || !s.started || s.Closing() || s.isFull() {
 		return
 	}
 	s.granted, s.loop.wokeOthers = true, true

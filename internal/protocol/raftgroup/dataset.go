@@ -212,6 +212,7 @@ func (n *Node) readEntry(e *pb.Entry, data [][]byte) ([][]byte, error) {
 			d.executed.term = 0
 		}
 	}
+	n.noteBoundary()
 	var err error
 	switch {
 	case e.GetType() == pb.EntryConfChange:

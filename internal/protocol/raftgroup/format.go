@@ -19,6 +19,7 @@ import (
 //	   The releases that do not know them have an older version of the bus, and so cannot join a group that does.
 //	5  Adds limits for users: the rules max-connections and max-cpu-percent in their definitions.
 //	   A membership may have standbys, and the histories that it replaces.
+//	6  Adds the receipts of writes that have come through a relay.
 //
 // Package raftconvert converts formats 1 to 3. The files that hold the log have their own version; see package wal.
 const (
@@ -28,7 +29,9 @@ const (
 	// it switches the group before anything else, so that no feature of this format has to ask for it.
 	MinWrittenFormat = 5
 	// Format is the newest format that this server can apply.
-	Format = 5
+	Format = 6
+	// ReceiptsFormat is the oldest format with receipts.
+	ReceiptsFormat = 6
 )
 
 // writtenFormat returns the format in which this node logs as the leader.

@@ -89,21 +89,22 @@ type Node struct {
 	refusedAt    time.Duration // when it last refused a pre-vote to a node whose log or term is behind
 	suspicion    suspicion
 
-	disk      diskState
-	tenure    *tenure // nil unless this node is the leader
-	dataset   dataset
-	snapshots snapshotState
-	backlog   backlogState
-	pace      pace
-	repair    repairState
-	repairs   repairHistory
-	rewinds   rewindCounts
-	peers     peers
-	catchUp   catchUp
-	clocks    clocks
-	stalls    stalls
-	founding  foundingKind
-	founders  []Member // the members of the group that this node is founding
+	disk       diskState
+	tenure     *tenure // nil unless this node is the leader
+	dataset    dataset
+	snapshots  snapshotState
+	boundaries []boundary // see recent.go; oldest first
+	backlog    backlogState
+	pace       pace
+	repair     repairState
+	repairs    repairHistory
+	rewinds    rewindCounts
+	peers      peers
+	catchUp    catchUp
+	clocks     clocks
+	stalls     stalls
+	founding   foundingKind
+	founders   []Member // the members of the group that this node is founding
 
 	// replacedBy is the address of a node whose group has replaced this one, or "". See replaced.go.
 	replacedBy string

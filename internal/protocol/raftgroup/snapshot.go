@@ -180,9 +180,10 @@ func (n *Node) queueCompaction(s snapshot, keepAfter uint64) {
 }
 
 // entriesNeededAfter returns the index after which entries are kept when a snapshot at the given index is stored. The
-// leader keeps entries for reachable followers that lag, but not beyond the previous snapshot.
+// leader keeps entries for reachable followers that lag, and every node keeps the recent ones for relays, but not
+// beyond the previous snapshot.
 func (n *Node) entriesNeededAfter(index uint64) uint64 {
-	needed := index
+	needed := min(index, n.oldestRecent())
 	if n.tenure != nil {
 		n.raft.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
 			if n.peerByID(id) != nil {

@@ -52,10 +52,10 @@ func (a *Account) setLimits(limits acl.Limits) {
 }
 
 // takePlace takes a place if one is free, and reports whether it did.
-func (a *Account) takePlace() bool {
+func (a *Account) takePlace(factor int64) bool {
 	for {
 		n := a.places.Load()
-		if a.limits.Connections != 0 && n >= a.limits.Connections {
+		if a.limits.Connections != 0 && n/factor >= a.limits.Connections {
 			return false
 		}
 		if a.places.CompareAndSwap(n, n+1) {

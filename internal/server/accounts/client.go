@@ -35,11 +35,17 @@ const (
 )
 
 // Join moves the client to a place in an account. If none is free, it returns false and changes nothing.
-func (c *Client) Join(a *Account) bool {
+func (c *Client) Join(a *Account) bool { return c.join(a, 1) }
+
+// Rejoin is like Join, for a client that had a place on the previous leader of a Raft group. New clients may have taken
+// that since, so the limit is doubled for it.
+func (c *Client) Rejoin(a *Account) bool { return c.join(a, 2) }
+
+func (c *Client) join(a *Account, factor int64) bool {
 	if c.Account == a && c.hasPlace {
 		return true
 	}
-	if !a.takePlace() {
+	if !a.takePlace(factor) {
 		return false
 	}
 	c.Attach(a)

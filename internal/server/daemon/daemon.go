@@ -97,7 +97,7 @@ func (d *daemon) run() int {
 	// An event loop blocked in a raw system call keeps its P (Go scheduler processor). Reserve three extra Ps for a
 	// snapshot, the garbage collector and other goroutines. With fewer, a loop that wakes up from a lock could have to
 	// wait for a P, in scheduler time slices of 10 ms.
-	cores.SetProcs(max(runtime.GOMAXPROCS(0), len(d.srv.Loops)+3))
+	cores.SetProcs(max(runtime.GOMAXPROCS(0), len(d.srv.Loops)+d.cfg.ProxyLoops(len(d.srv.Loops))+3))
 	d.manageMemory()
 	script.EnableGCTuning()
 	d.installHooks()

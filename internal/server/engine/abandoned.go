@@ -7,8 +7,8 @@ import (
 	"vermilion/internal/cmdtable"
 )
 
-// A command that has waited must not run if its client has left meanwhile. For a client of another node's proxy port,
-// that is known only while the link to that node is current; see netpoll.Relayed.
+// A command that has waited must not run if its client has left meanwhile. For the client of a relay,
+// that is known only while the link to the relay is current; see netpoll.Carrier.
 
 // longLockWait is the time that a session may wait for locks before its client is checked again.
 const longLockWait = 10 * time.Millisecond

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"bytes"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -60,6 +61,8 @@ type Blocked struct {
 	Done      atomic.Bool
 	heapIndex int // index in Loop.timeouts, or -1; owned by the session's loop
 
+	receipt *blockedReceipt // nil unless it may log a write for a relayed session
+
 	hasRun bool   // only the reply is outstanding; see DeferredReply
 	pushes []byte // if hasRun, the messages for the session since the command began, which must follow the reply
 
@@ -112,6 +115,9 @@ func (s *Session) block(c *command.Ctx, row *cmdtable.Row) {
 		Type: c.Suspension.Type, WakeOnDelete: c.Suspension.WakeOnDelete, Serve: serveWaiter,
 	}
 	b.Owner = b
+	if s.relayed != nil {
+		s.blockRelayed(b, c)
+	}
 	s.Loop.Worker.Space().AddWaiter(s.Loop.Worker, &b.Waiter)
 	s.Blocked = b
 	s.Loop.addTimeout(b)
@@ -225,10 +231,16 @@ func (l *Loop) serve(b *Blocked) bool {
 		b.serve(c)
 	}
 	l.Served = nil
+	onUnit := l.Worker.OnUnit // set if a handler serves others
+	l.Worker.OnUnit = nil
+	if b.receipt != nil && len(c.Buf) != 0 {
+		l.receipts.blocked, l.Worker.OnUnit = b, l.receipts.served
+	}
 	if l.Worker.Dirty != dirty {
 		l.Propagate(c, b.row, true)
 	}
 	l.Worker.EndUnit()
+	l.receipts.blocked, l.Worker.OnUnit = nil, onUnit
 	if len(c.Buf) == 0 {
 		return false
 	}
@@ -321,9 +333,10 @@ func (s *Session) Unblock(b *Blocked, reply []byte) {
 	s.traffic.commands++
 	s.Loop.removeTimeout(b)
 	b.end()
-	if len(reply) != 0 {
-		s.Push(reply)
+	if s.relayed != nil && bytes.HasPrefix(reply, []byte("-"+ErrRoleChanged)) {
+		s.LeaveToNextLeader()
 	}
+	s.PushReply(reply)
 	if len(b.pushes) != 0 {
 		s.Push(b.pushes)
 	}

@@ -72,7 +72,7 @@ func (s *Session) setMemory(memory int64, extra extraMemory) {
 // replies (see pinnedBytes).
 func (s *Session) totalMemory() int64 {
 	n := sessionMemory + int64(s.Buffers.InputCap+s.Buffers.readAhead+s.Buffers.Backlog+s.Parser.Bytes())
-	n += s.multiMemory() + s.roleMemory() + s.Settings.memory()
+	n += s.multiMemory() + s.roleMemory() + s.Settings.memory() + s.relayed.memory()
 	n += int64(s.Fieldsets.Memory) + int64(len(s.pinned))*pinOverhead
 	if s.Blocked != nil {
 		n += s.Blocked.bytes + int64(cap(s.Blocked.pushes))

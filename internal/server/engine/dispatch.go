@@ -162,12 +162,7 @@ func (s *Session) appendPendingPush(c *command.Ctx) {
 // mute discards the part of c.Buf that starts at offset mark, and advances the state of CLIENT REPLY SKIP.
 func (s *Session) mute(c *command.Ctx, mark int) {
 	c.Buf = c.Buf[:mark]
-	switch s.Settings.Replies {
-	case ReplySkipNext:
-		s.Settings.Replies = replySkip
-	case replySkip:
-		s.Settings.Replies = ReplyOn
-	}
+	s.Settings.Replies = s.Settings.Replies.next()
 }
 
 // resolve returns the command table entry (row) of the command or subcommand in c.Args, and checks its arity. The row
@@ -287,13 +282,25 @@ func (l *Loop) Call(s *Session, c *command.Ctx, row *cmdtable.Row, p *ParsedComm
 		if row != MultiRow { // commands such as ROLE and WAIT read the offsets of the log
 			l.Worker.Commit()
 		}
-		l.Handle(s, c, row)
+		l.callUnlocked(s, c, row)
 	}
 	if lock != cmdtable.LockKeys {
 		l.Worker.Observed = dependencyAfter(row, observed)
 	}
 	l.checkCapacity = false
 	l.account(s, c, row, p.Size, prevErrors)
+}
+
+// callUnlocked runs a command that needs no locks, or takes them itself.
+func (l *Loop) callUnlocked(s *Session, c *command.Ctx, row *cmdtable.Row) {
+	switch {
+	case s.relayed == nil || isRead(row):
+		l.Handle(s, c, row)
+	case row.Flags&cmdtable.PubSub != 0: // a unit delays the logging of PUBLISH until the reply is known
+		l.runRelayed(s, c, row)
+	default:
+		l.handleRelayed(s, c, row)
+	}
 }
 
 // callExclusive runs a command with the gate held exclusively.
@@ -452,6 +459,10 @@ func (e *Engine) CloseGateBetweenScripts(w *keyspace.Worker, ctx context.Context
 func (l *Loop) runAndPropagate(s *Session, c *command.Ctx, row *cmdtable.Row) {
 	if !c.Propagating() {
 		l.Handle(s, c, row)
+		return
+	}
+	if s.relayed != nil && !isRead(row) {
+		l.runRelayed(s, c, row)
 		return
 	}
 	dirty := l.Worker.Dirty

@@ -192,6 +192,7 @@ func New(cfg *config.Config, log *logfile.Logger) (*Engine, error) {
 
 		Shared: command.NewShared(),
 	}
+	e.Hooks.Restorers = map[string]Restorer{}
 	e.SlotIsOpen = e.slotIsOpen
 	space.Hooks.Wake = e.wake
 	space.DirtyLimit, space.MemoryOverLimit = e.dirtyLimit, e.MemoryOverLimit

@@ -11,7 +11,7 @@ type Port uint8
 // The kinds of Port. All but the first exist only in a Raft group.
 const (
 	DataPort     Port = iota // port, tls-port or unixsocket
-	ProxyPort                // raft-proxy-port of this node or another one
+	ProxyPort                // raft-proxy-port of any node, or redis-relay
 	SentinelPort             // raft-sentinel-port
 )
 

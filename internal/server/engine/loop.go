@@ -81,6 +81,7 @@ type Loop struct {
 	sweptFor  int64        // Worker.Allocated after the last catchUpCompression
 	holds     replyHolds   // see hold.go
 	receivers receivers
+	receipts  receiptWriter // see relayed_receipt.go
 
 	// Scripts.
 	ScriptCaller *command.Ctx // the context of the command whose script is running, or nil
@@ -183,6 +184,7 @@ func newLoop(s *Engine) *Loop {
 	}
 	l.Clock = newClock(l.Engine.Space.ClockOffset())
 	l.mailWakeup, l.planner = l.onMailWakeup, s.NewPlanner(l.Worker)
+	l.receipts.init(l)
 	l.Ctx.W = l.Worker
 	l.Ctx.Cfg = s.Cfg
 	l.Ctx.MaySuspend = command.ForKeys
@@ -230,6 +232,10 @@ func (e *Engine) Open(c *netpoll.Conn) {
 		l.runInGate(func() { p.Open(c) })
 		return
 	}
+	if link, ok := c.UserData.(LinkHandler); ok {
+		link.OpenLink(c)
+		return
+	}
 	l.Enter()
 	userData := c.UserData // set for an outgoing connection, or by the TLS handshake
 	sess := newSession(l, c)
@@ -252,6 +258,10 @@ func (e *Engine) Open(c *netpoll.Conn) {
 
 // Closed implements netpoll.Handler.
 func (e *Engine) Closed(c *netpoll.Conn, err error) {
+	if link, ok := c.UserData.(LinkHandler); ok {
+		link.LinkClosed()
+		return
+	}
 	sess, ok := c.UserData.(*Session)
 	if !ok {
 		e.Loops[c.Loop().Index].runInGate(c.UserData.(OutboundHandler).Closed)
@@ -315,6 +325,9 @@ func (l *Loop) detach(s *Session) {
 func (e *Engine) Data(c *netpoll.Conn, in []byte) (consumed int) {
 	s, ok := c.UserData.(*Session)
 	if !ok {
+		if link, ok := c.UserData.(LinkHandler); ok {
+			return link.LinkData(in)
+		}
 		return e.Loops[c.Loop().Index].receiveOutbound(c.UserData.(OutboundHandler), in)
 	}
 	l := s.Loop
@@ -392,6 +405,9 @@ func (l *Loop) begin(s *Session, in []byte) {
 	l.Ctx.DB = s.DB
 	l.Ctx.User = s.User
 	l.Ctx.Fieldsets = &s.Fieldsets
+	if s.relayed != nil {
+		s.relayed.dropAcknowledged()
+	}
 	l.beginReplies(s, s.Conn.Unsent())
 	l.Running = s
 	l.Worker.TimesWaits = s.Conn.DropAbandoned && !s.isReplicationSource()
@@ -408,6 +424,9 @@ func (l *Loop) beginReplies(s *Session, unsent int) {
 	l.Ctx.Buf = s.Conn.Begin()
 	l.Ctx.ReplyMax = s.replyMax(unsent)
 	l.replyStart = len(l.Ctx.Buf)
+	if s.relayed != nil {
+		s.relayed.bufMark = 0
+	}
 }
 
 func (l *Loop) endReplies(s *Session) {
@@ -419,7 +438,11 @@ func (l *Loop) endReplies(s *Session) {
 		l.sendPinned(s, &l.Ctx)
 	}
 	dependency := max(l.Worker.TakeDependency(), s.unanswered)
-	s.Conn.EndAt(l.Ctx.Buf, dependency)
+	if s.relayed == nil {
+		s.Conn.EndAt(l.Ctx.Buf, dependency)
+	} else {
+		s.endRelayedReplies(l.Ctx.Buf, dependency)
+	}
 	s.unanswered = 0
 	if n == 0 {
 		s.unanswered = dependency
@@ -506,6 +529,12 @@ func (l *Loop) runBatch(s *Session, in []byte, base int) (consumed int, loggedOu
 	fast := s.mayUseFastPath()
 	for i := range l.batch {
 		p := &l.batch[i]
+		if s.relayed != nil && !s.beginRelayed(p, base+p.end) {
+			if l.Worker.GateClosed() {
+				l.Worker.OpenGate()
+			}
+			return consumed, false
+		}
 		if fast && s.runFastPath(&l.Ctx, p) {
 			consumed = base + p.end
 			if !l.shouldFlush() {
@@ -566,6 +595,10 @@ func (l *Loop) finish(s *Session, in []byte, consumed int) int {
 	s.releaseValues()
 	l.Running = nil
 	l.Worker.TimesWaits, l.Worker.Waited = false, 0
+	if r := s.relayed; r != nil {
+		r.consumed += int64(consumed)
+		r.end = r.consumed // the last command may have been postponed
+	}
 	l.endReplies(s)
 	l.EnforceClientLimits()
 	return consumed

@@ -23,21 +23,34 @@ func (s *Session) Push(msg []byte) {
 		b.pushes = append(b.pushes, msg...)
 		s.CountMemory()
 	} else {
-		s.writePush(msg)
+		s.writeOutput(msg)
+		if s.relayed != nil {
+			s.endPush(0)
+		}
 	}
+	s.checkPushLimit()
+}
+
+// checkPushLimit makes EnforceClientLimits look at the session if it has much unsent output.
+func (s *Session) checkPushLimit() {
+	l := s.Loop
 	lim, n := &l.Engine.Cfg.ClientOutputBufferLimit[s.Class], s.unsentWithPushes()
 	if (lim.Hard > 0 && n >= int(lim.Hard)) || (lim.Soft > 0 && n >= int(lim.Soft)) {
 		l.overLimit = append(l.overLimit, s)
 	}
 }
 
-func (s *Session) writePush(msg []byte) {
-	l := s.Loop
+func (s *Session) writeOutput(msg []byte) {
 	s.Conn.Write(msg)
+	s.countPush(len(msg))
+}
+
+func (s *Session) countPush(size int) {
+	l := s.Loop
 	s.restFrom(0)
-	l.Count.NetOutput += int64(len(msg))
-	s.account.On(l.Index).Output += int64(len(msg))
-	s.traffic.output += int64(len(msg))
+	l.Count.NetOutput += int64(size)
+	s.account.On(l.Index).Output += int64(size)
+	s.traffic.output += int64(size)
 	// If the client is not keeping up, the message stays buffered, so count it as client memory.
 	if s.Buffers.Backlog > 0 || s.Conn.HasBacklog() {
 		s.Buffers.Backlog = s.Conn.Unsent()

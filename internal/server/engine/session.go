@@ -73,6 +73,7 @@ type Session struct {
 	watcher  *keyspace.Watcher // nil before the first WATCH
 	aclScope *keyspace.Scope   // what the last CheckACL covered; only in the invariants build
 
+	relayed *relayed       // nil unless the client has come through a relay
 	preauth *preauthCharge // nil unless the session has to authenticate; see trackAuth
 
 	spareBlocked   *Blocked       // reused by the next blocking command
@@ -177,6 +178,17 @@ const (
 	ReplySkipNext // the current command is CLIENT REPLY SKIP
 	replySkip     // the reply to the current command is discarded
 )
+
+// next returns the mode after a command.
+func (m replyMode) next() replyMode {
+	switch m {
+	case ReplySkipNext:
+		return replySkip
+	case replySkip:
+		return ReplyOn
+	}
+	return m
+}
 
 // sessionMemory is the size of an idle client: its Session and its netpoll.Conn.
 const sessionMemory = int64(unsafe.Sizeof(Session{}) + unsafe.Sizeof(netpoll.Conn{}))

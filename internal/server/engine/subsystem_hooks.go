@@ -55,6 +55,11 @@ type hooks struct {
 	// gate, and again at every tick while the command is postponed.
 	MustPostpone func(row *cmdtable.Row, argv [][]byte) bool
 
+	// Restorers restore the state of relayed sessions; see Session.SaveState. Resumed run after those of one link, with
+	// the gate held exclusively.
+	Restorers map[string]Restorer
+	Resumed   []func(l *Loop)
+
 	// Compression compresses values.
 	Compression Compression
 	// Tier is nil unless tier-dir is set.

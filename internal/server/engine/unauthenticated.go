@@ -4,8 +4,8 @@ import (
 	"errors"
 	"time"
 
+	"vermilion/internal/base/preauth"
 	"vermilion/internal/keyspace"
-	"vermilion/internal/server/listen"
 )
 
 // Until a session has authenticated, its memory is charged to the budget of package preauth. It counts toward neither
@@ -15,12 +15,6 @@ import (
 type preauthCharge struct {
 	bytes      int64 // the variable part of the charge
 	outputBase int64 // Session.traffic.output when the charging began
-}
-
-// An authObserver is a net.Conn that needs to know when its client has authenticated.
-type authObserver interface {
-	// Authenticated must not block.
-	Authenticated()
 }
 
 var errUnauthenticated = errors.New("it has not authenticated, and has timed out or made room for another")
@@ -38,9 +32,6 @@ func (s *Session) trackAuth() {
 		}
 	case ticket.Authenticated():
 		s.preauth = nil
-		if observer, ok := s.Conn.NetConn().(authObserver); ok {
-			observer.Authenticated()
-		}
 	default: // it was evicted just before
 		s.Kill(errUnauthenticated)
 	}
@@ -52,7 +43,7 @@ func (s *Session) enterBudget() {
 	l, conn := s.Loop, s.Conn // the session now stays on this loop; see movable
 	conn.Ticket.OnEvict(func() {
 		l.Post(func() { // fails only if the loop has stopped, and then the connection is closed
-			conn.EndAt(append(conn.Begin(), listen.UnauthenticatedReply...), 0) // it reveals no data, so it is not held
+			conn.EndAt(append(conn.Begin(), preauth.EvictionReply...), 0) // it reveals no data, so it is not held
 			conn.SendNow()
 			conn.Close(errUnauthenticated)
 		})

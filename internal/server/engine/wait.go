@@ -22,6 +22,7 @@ const (
 	forTier               // its values are being read, or others are being spilled
 	forOrder              // see package writeorder
 	forReader             // the client has to read its replies
+	forAck                // the relay has to acknowledge its replies; see prepareReceipt
 	forRoom               // its large command does not fit into the memory for clients
 	forKeys               // a command such as BLPOP
 	forOthers             // a command such as WAIT
@@ -62,6 +63,7 @@ var waits = [...]struct {
 	forTier:   {bySignal, netpoll.LeaveInput, unless, unless},
 	forOrder:  {bySignal, netpoll.LeaveInput, unless, unless},
 	forReader: {byMemory, netpoll.BufferInput, run, unless}, // many clients send a whole pipeline before they read
+	forAck:    {bySignal, netpoll.BufferInput, run, unless},
 	forRoom:   {byMemory, netpoll.LeaveInput, run, unless},
 	forKeys:   {byReply, netpoll.BufferInput, drop, drop}, // a hangup behind unread input would cost a popped element
 	forOthers: {byReply, netpoll.LeaveInput, drop, drop},

@@ -59,15 +59,15 @@ func (p *Ports) Admit(info *netpoll.Info) (ok bool, msg []byte) {
 	if info.TLS { // the handshake comes first, even without a password
 		conn = preauth.Conn{Bytes: preauth.HandshakeBytes, MayWait: true}
 	}
-	return p.admit(info, conn)
+	return p.admit(info, conn, false)
 }
 
 // sessionBytes is the fixed charge for an unauthenticated client that has no goroutine.
 const sessionBytes = 2 << 10
 
 // admit is like Admit, for a connection whose needs are described by conn.
-func (p *Ports) admit(info *netpoll.Info, conn preauth.Conn) (ok bool, msg []byte) {
-	if !p.reserve(info, conn) {
+func (p *Ports) admit(info *netpoll.Info, conn preauth.Conn, isResumed bool) (ok bool, msg []byte) {
+	if !p.reserve(info, conn, isResumed) {
 		p.Rejected.Add(1)
 		if info.Preferred {
 			p.RejectedPreferred.Add(1)
@@ -83,7 +83,7 @@ func (p *Ports) admit(info *netpoll.Info, conn preauth.Conn) (ok bool, msg []byt
 
 // reserve is the part of Admit that enforces maxclients. If that is reached, the new client takes the place of one that
 // has not authenticated, but never that of one with a higher priority.
-func (p *Ports) reserve(info *netpoll.Info, conn preauth.Conn) bool {
+func (p *Ports) reserve(info *netpoll.Info, conn preauth.Conn, isResumed bool) bool {
 	lim, addr := p.limits.Load(), info.Remote.Addr().Unmap()
 	info.Preferred = slices.ContainsFunc(lim.prioritySubnets, func(n netip.Prefix) bool { return n.Contains(addr) })
 	conn.Addr, conn.Class = addr, preauth.Client
@@ -98,6 +98,9 @@ func (p *Ports) reserve(info *netpoll.Info, conn preauth.Conn) bool {
 	clients := p.Connected.Add(1)
 	if info.Preferred {
 		p.Preferred.Add(1)
+	}
+	if isResumed {
+		clients -= lim.maxclients
 	}
 	if p.fits(clients, info.Preferred) || p.Preauth.Evict(preauth.Client) ||
 		(info.Preferred && p.Preauth.Evict(preauth.PriorityClient)) {
@@ -132,10 +135,6 @@ func (p *Ports) Release(info *netpoll.Info) {
 
 // ExpireUnauthenticated enforces auth-timeout. It should be called periodically, on any goroutine.
 func (p *Ports) ExpireUnauthenticated() { p.Preauth.Expire(p.limits.Load().authTimeout) }
-
-// UnauthenticatedReply is the last reply to a client that is closed because it has not authenticated.
-const UnauthenticatedReply = "-ERR not authenticated in time: auth-timeout has expired, or the server needs room " +
-	"for other connections\r\n"
 
 // Protects reports whether protected mode refuses connections from an address.
 func (p *Ports) Protects(addr netip.Addr) bool { return p.limits.Load().protects(addr) }

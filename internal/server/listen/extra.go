@@ -34,19 +34,23 @@ type Client struct {
 	Names CertifiedNames
 }
 
-// AdmitRelayed applies admission control to a client whose connection another server has accepted and secured. If the
-// client is rejected, it gets an error and is disconnected.
-func (p *Ports) AdmitRelayed(c *Client) bool {
-	ok, msg := p.admit(&c.Info, preauth.Conn{
-		Bytes: preauth.HandshakeBytes, Multiplexed: true, Authenticated: p.limits.Load().anonymous,
+// AdmitRelayed is like Admit, for a client whose connection a relay has accepted and secured. One that isResumed has
+// been admitted by the previous leader. New clients may have taken its place since, so maxclients is doubled for it.
+func (p *Ports) AdmitRelayed(info *netpoll.Info, isResumed bool) (ok bool, msg []byte) {
+	ok, msg = p.admit(info, preauth.Conn{
+		Bytes: sessionBytes, Multiplexed: true, Authenticated: isResumed || p.limits.Load().anonymous,
+	}, isResumed)
+	if ok && !p.checkProtectedMode(p.limits.Load(), info) { // Admit does not check TLS clients
+		return false, []byte(protectedModeReply)
+	}
+	return ok, msg
+}
+
+// AdmitOwn is like AdmitRelayed, for a client of this server's proxy port, which has been admitted already.
+func (p *Ports) AdmitOwn(info *netpoll.Info) {
+	info.Ticket = p.Preauth.Add(preauth.Conn{
+		Addr: info.Remote.Addr(), Bytes: sessionBytes, Multiplexed: true, Authenticated: true,
 	})
-	if ok && !p.checkProtectedMode(p.limits.Load(), &c.Info) { // Admit does not check TLS clients
-		ok, msg = false, []byte(protectedModeReply)
-	}
-	if !ok {
-		reject(c.Conn, msg)
-	}
-	return ok
 }
 
 // reject sends an error reply and closes the connection.
@@ -89,7 +93,7 @@ func (x *ExtraPort) Open(number int) (err error) {
 	return nil
 }
 
-// Close closes the port, if it is open, and waits for the calls of Serve.
+// Close closes the port, if it is open, and waits for the calls of Serve. It may be opened again.
 func (x *ExtraPort) Close() {
 	if x.stop == nil {
 		return
@@ -99,6 +103,7 @@ func (x *ExtraPort) Close() {
 	}
 	x.stop()
 	x.goroutines.Wait()
+	x.stop = nil
 }
 
 func (x *ExtraPort) acceptOn(ctx context.Context, ln net.Listener) {
@@ -122,7 +127,7 @@ func (x *ExtraPort) admit(ctx context.Context, conn net.Conn) {
 	c.Info.TLS = x.Encrypted()
 	ok, msg := x.Ports.admit(&c.Info, preauth.Conn{
 		Bytes: preauth.HandshakeBytes, MayWait: true, Authenticated: x.Ports.limits.Load().anonymous && !c.Info.TLS,
-	})
+	}, false)
 	switch {
 	case !ok && c.Info.TLS:
 		conn.Close() // the client could not read a plaintext message

@@ -61,6 +61,10 @@ type Broker struct {
 
 	Pubsub *channels.Registry
 	topics []*topics // indexed by event loop
+	// deliverMail and routes, without and with isLogged, let a message be mailed without an allocation.
+	deliverMail func(l *engine.Loop, to any, channel, payload []byte)
+	routes      [channels.Kinds][2]route
+
 	// ForwardToCluster sends a message to the other cluster nodes. It may be nil.
 	ForwardToCluster func(publisher *engine.Session, kind channels.Kind, channel, payload []byte)
 
@@ -78,6 +82,13 @@ func New(e *engine.Engine) *Broker {
 	for _, l := range e.Loops {
 		b.topics = append(b.topics, &topics{Loop: l, broker: b})
 	}
+	b.deliverMail = func(l *engine.Loop, to any, channel, payload []byte) {
+		b.topicsOf(l).deliverWhole(*to.(*route), channel, payload)
+	}
+	for kind := range channels.Kind(channels.Kinds) {
+		b.routes[kind] = [2]route{{kind: kind}, {kind: kind, isLogged: true}}
+	}
+	e.Hooks.Restorers[subscriptionEntry] = b.restoreSubscription
 	b.hookEvents()
 	e.Cfg.OnChange(func() error {
 		b.hookEvents()
@@ -95,7 +106,8 @@ type topics struct {
 	byName   [channels.Kinds]map[string]*topic
 	patterns channels.PatternIndex[*topic]
 
-	message []byte // scratch buffer for encoding a message
+	message []byte            // scratch buffer for encoding a message
+	reached []*engine.Session // the relayed sessions that have been sent the current message
 }
 
 // topic is a channel or pattern with its subscribers on one loop.
@@ -179,11 +191,12 @@ func (b *Broker) publishCommand(s *engine.Session, c *command.Ctx, kind channels
 		}
 		b.OnHello(s, c.Args[2])
 	}
-	c.Int(b.Publish(s.Loop, kind, c.Args[1], c.Args[2]))
+	isLogged := b.engine.Changes.Replicating && c.Cfg.Failover() != config.ByGossip // the bus reaches replicas too
+	c.Int(b.publish(s.Loop, route{kind: kind, isLogged: isLogged}, c.Args[1], c.Args[2]))
 	if b.ForwardToCluster != nil {
 		b.ForwardToCluster(s, kind, c.Args[1], c.Args[2])
 	}
-	if b.engine.Changes.Replicating && c.Cfg.Failover() != config.ByGossip { // the cluster bus reaches replicas too
+	if isLogged {
 		c.W.LogTo = keyspace.ToReplicas
 		c.W.Log(c.DB.Index, c.Args...)
 		c.W.LogTo = keyspace.ToAll
@@ -321,6 +334,7 @@ func (s *subscriber) subscribe(kind channels.Kind, name []byte) {
 	(*byName)[t.key()] = sub
 	s.memory += subscriptionMemory(kind, name)
 	b.Pubsub.Add(kind, t.Name, s.Loop.Index, 1)
+	s.save(t, "1")
 }
 
 // unsubscribe cancels a subscription, which may be nil. The caller must either be the session's event loop and hold the
@@ -341,6 +355,7 @@ func (s *subscriber) unsubscribe(sub *subscription) {
 	delete(s.byKind[t.kind], string(t.Name))
 	s.memory -= subscriptionMemory(t.kind, t.Name)
 	b.Pubsub.Add(t.kind, t.Name, s.Loop.Index, -1)
+	s.save(t, "")
 }
 
 // Leave implements Subscriber. It cancels all subscriptions without sending confirmations.

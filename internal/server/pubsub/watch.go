@@ -35,7 +35,7 @@ func (ts *topics) deliverEvent(t *topic, payload []byte) (receivers int) {
 	}
 	receivers = len(t.members)
 	ts.message = resp.AppendBulk(append(ts.message[:0], "*3\r\n"...), []byte(eventWords[payload[0]]))
-	ts.fanOut(t, t.Name, payload[1:])
+	ts.fanOut(t, route{kind: channels.Query}, t.Name, payload[1:])
 	if Event(payload[0]) == Unwatch {
 		for len(t.members) != 0 {
 			sub := t.members[len(t.members)-1]

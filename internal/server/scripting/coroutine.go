@@ -267,7 +267,7 @@ func (l *scriptLoop) finishSuspended(s *engine.Session, mark int) {
 	if s.IsClosed() {
 		return
 	}
-	s.Push(reply)
+	s.PushReply(reply)
 	l.EnforceClientLimits()
 	if s.Closing {
 		s.Conn.CloseAfterReply()

@@ -244,13 +244,17 @@ func (k *Tracking) invalidateAll(l *engine.Loop) {
 		if m == nil {
 			continue
 		}
-		null := "$-1\r\n"
-		if s.Proto == 3 {
-			null = "_\r\n"
-		}
-		k.invalidate(l, t, m, []byte(null))
+		k.invalidate(l, t, m, allKeys(s))
 	}
 	k.Table.clear()
+}
+
+// allKeys returns what stands for all keys in the invalidations of a session.
+func allKeys(s *engine.Session) []byte {
+	if s.Proto == 3 {
+		return []byte("_\r\n")
+	}
+	return []byte("$-1\r\n")
 }
 
 // appendNames appends an array of names.

@@ -58,6 +58,8 @@ func New(e *engine.Engine) *Tracking {
 		k.limitTracking(nil, e.Cfg.TrackingTableMaxKeys, baseMaxEvictions)
 		return nil
 	}, "tracking-table-max-keys")
+	e.Hooks.Restorers[stateEntry] = k.restore
+	e.Hooks.Resumed = append(e.Hooks.Resumed, k.afterResume)
 	e.Bind(k.trackingHandlers())
 	return k
 }
@@ -98,6 +100,7 @@ type tracker struct {
 
 	// The following fields belong to the session's event loop.
 	s          *engine.Session // nil once closed
+	isResumed  bool            // its cache may have missed invalidations; see afterResume
 	caching    bool            // CLIENT CACHING was given for the next command
 	afterReply []*notification // to send after the reply of the running command
 }
@@ -301,6 +304,7 @@ func (t *tracker) start(m *trackingMode) {
 	}
 	t.broken.Store(false)
 	t.mode.Store(m)
+	t.save(m)
 }
 
 // StopTracking ends a session's tracking, if it has any.
@@ -324,6 +328,7 @@ func (t *tracker) stop() {
 	t.broken.Store(false)
 	t.caching = false
 	shared.Clients.Add(-1)
+	t.s.SaveState(stateEntry, "")
 }
 
 // Leave implements engine.TrackingClient. It marks the session as closed, so a client that redirects to it gets

@@ -43,7 +43,9 @@ func (b *Bus) serve(conn net.Conn, ticket *preauth.Ticket) error {
 		return err
 	}
 	err = b.dispatch(c, h)
-	_ = c.writeVerdict(err) // the other node need not wait for it
+	if !c.isPassed {
+		_ = c.writeVerdict(err) // the other node need not wait for it
+	}
 	c.Close()
 	return err
 }

@@ -83,7 +83,8 @@ type Conn struct {
 	in    *bufio.Reader
 	frame []byte // reused for each frame that is read
 
-	request json.RawMessage // of the node that has dialed
+	request  json.RawMessage // of the node that has dialed
+	isPassed bool            // see PassToLoop
 }
 
 func (b *Bus) newConn(l *link, secured net.Conn) *Conn {

@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"vermilion/internal/base/crash"
@@ -28,7 +29,8 @@ type link struct {
 
 	selfID       uint64 // the ID by which the peer knows this node
 	peer         nodeauth.Peer
-	ignoreCancel func() bool // keeps the connection open beyond the context of newLink
+	ignoreCancel func() bool                        // keeps the connection open beyond the context of newLink
+	onClose      atomic.Pointer[context.CancelFunc] // see Conn.PassToLoop
 }
 
 // newLink returns the link for a new connection, and sets the deadline for its login. The connection is closed when
@@ -43,6 +45,9 @@ func (b *Bus) newLink(ctx context.Context, tcp net.Conn, ip netip.Addr) *link {
 func (l *link) close() {
 	l.ignoreCancel()
 	l.tcp.Close()
+	if onClose := l.onClose.Load(); onClose != nil {
+		(*onClose)()
+	}
 }
 
 // reaches reports whether the link may carry what is meant for the node with an ID, or for any node if that is 0.

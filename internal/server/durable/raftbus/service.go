@@ -42,7 +42,7 @@ func (b *Bus) dispatch(c *Conn, h handshake) error {
 	case h.Databases != b.cfg.Databases && !c.link.peer.ViaCluster: // shards compare it when they join
 		return fmt.Errorf("its parameter databases is %d, not %d", b.cfg.Databases, h.Databases)
 	case !ok:
-		return fmt.Errorf("it has no service '%s'", Printable(h.Service))
+		return errNoService(h.Service)
 	case c.link.peer.ViaCluster != (s.audience == Shards):
 		return fmt.Errorf("the service '%s' needs another kind of login", h.Service)
 	case s.audience == Members && !b.currentKeys().Trusts(c.link.peer):
@@ -51,6 +51,8 @@ func (b *Bus) dispatch(c *Conn, h handshake) error {
 	c.request = h.Request
 	return s.serve(c)
 }
+
+func errNoService(name string) error { return fmt.Errorf("it has no service '%s'", Printable(name)) }
 
 // Request decodes the request that the other node has passed to Bus.Dial.
 func (c *Conn) Request(v any) error { return json.Unmarshal(c.request, v) }

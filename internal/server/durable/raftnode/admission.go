@@ -20,8 +20,8 @@ func (g *Group) Refuse(s *engine.Session, needs engine.DataAccess) string {
 	switch {
 	case needs == engine.NoData, mayBeStale && state.Readable:
 		return ""
-	case s.Via() == engine.ProxyPort: // it has outlasted the leadership, and would never find the next leader
-		s.CloseAfterReply()
+	case s.IsRelayed():
+		s.LeaveToNextLeader()
 		return "MASTERDOWN The leader of the Raft group has changed. The command was not executed."
 	case state.Role == raftgroup.Removed:
 		return "MASTERDOWN This node has been removed from the Raft group '" + g.cfg.RaftGroup + "'. See RAFT STATUS."

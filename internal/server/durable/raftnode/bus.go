@@ -17,11 +17,11 @@ import (
 // The services that this package registers on the bus.
 const (
 	snapshotService = "snapshot"
-	relayService    = "proxy"
+	relayService    = "relay"
 	applyService    = "apply"
 )
 
-// busHost implements raftbus.Host and leaderproxy.Bus.
+// busHost implements raftbus.Host.
 type busHost struct{ *Group }
 
 func (g *Group) initBus() {

@@ -24,6 +24,7 @@ func (g *Group) raftHandlers() map[string]engine.Handler {
 		"raft|help":     raftHelp,
 		"raft|labels":   g.raftLabels,
 		"raft|recover":  g.raftRecover,
+		"raft|relay":    g.raftRelay,
 		"raft|remove":   g.raftRemove,
 		"raft|resolve":  g.raftResolve,
 		"raft|snapshot": g.raftSnapshot,
@@ -49,6 +50,7 @@ func raftHelp(_ *engine.Session, c *command.Ctx) {
 		"APPLY [<item> ...]", "Give the group the users, settings and labels in this node's files, or only the "+
 			"items: users, settings, a parameter, user:<name>, role:<name> or label:<name>[=<value>].",
 		"LABELS", "Return the labels of the group.",
+		"RELAY (NODES|LINK)", "Used by redis-relay, to find the leader and to open its link.",
 		"SNAPSHOT", "Write a snapshot and compact the log of this node.",
 		"VERIFY", "Compare the data of all nodes with that of the leader, and return the verdict for each.",
 		"RESOLVE <host:port>", "End a dispute that VERIFY has found, by giving all nodes the data of that node.",

@@ -17,12 +17,12 @@ import (
 	"vermilion/internal/protocol/raftgroup"
 	"vermilion/internal/server/durable/discovery"
 	"vermilion/internal/server/durable/groupstate"
-	"vermilion/internal/server/durable/leaderproxy"
 	"vermilion/internal/server/durable/raftbus"
 	"vermilion/internal/server/durable/raftconvert"
 	"vermilion/internal/server/durable/raftdir"
 	"vermilion/internal/server/durable/raftrewind"
 	"vermilion/internal/server/durable/raftverify"
+	"vermilion/internal/server/durable/relaylink"
 	"vermilion/internal/server/engine"
 	"vermilion/internal/server/engine/changelog"
 	"vermilion/internal/server/persistence"
@@ -130,7 +130,8 @@ type Group struct {
 	verifier  *raftverify.Verifier
 	decisions *groupstate.Proposer
 	disputed  disputeEvidence
-	proxy     *leaderproxy.Proxy
+	proxy     proxyPort
+	links     *relaylink.Server
 	worker    *keyspace.Worker // used by the tasks
 	hasTask   atomic.Bool      // a task is running
 	history   string           // the history of the snapshot that was last loaded; used by the tasks
@@ -176,7 +177,8 @@ func New(e *engine.Engine, s Subsystems) *Group {
 	g.verifier = raftverify.New(g.ctx, e, g.bus, verifyHost{g}, g.operationTimeout())
 	g.rewinds = raftrewind.New(e, g.bus, rewindHost{verifyHost{g}}, g.operationTimeout())
 	g.timings.init(e)
-	g.proxy = leaderproxy.New(e, busHost{g})
+	g.proxy.group, g.proxy.changed = g, make(chan struct{}, 1)
+	g.links = relaylink.New(g.ctx, e, g.broker, linkLog{g})
 	g.leaderLog.end.Store(1) // a reply with the offset 0 does not wait, not even for the lease
 	g.leaderLog.wake = make(chan struct{}, 1)
 	g.status.Store(initialStatus())
@@ -303,6 +305,7 @@ func (g *Group) Start(hasData bool) error {
 	g.beat = beat.New()
 	g.spawn(g.announceChanges)
 	g.spawn(g.health.checkLinks)
+	g.spawn(g.proxy.watch)
 	if g.cfg.RaftCluster != "" { // only imports depend on it
 		g.spawn(g.health.watchDiskSpace)
 	}
@@ -357,7 +360,7 @@ func (g *Group) Exit(err error) {
 // Stop ends the node's part in the group. The event loops must still be running.
 func (g *Group) Stop() {
 	g.Discovery.Close()
-	g.proxy.Close()
+	g.proxy.close()
 	g.stop()
 	g.goroutines.Wait()
 	g.bus.Close()
@@ -389,7 +392,7 @@ func (g *Group) updateConditions() {
 	s := g.Status()
 	g.engine.Conditions.Set(engine.DataUnconfirmed, !s.Readable && g.engine.Conditions.Any(engine.NotLeader))
 	g.setLeaderLink(s.Readable && s.Leader != "")
-	g.proxy.SetLeader(g.proxyTarget(s))
+	g.proxy.setLeader(s)
 }
 
 // announceChanges reports changes of the node's state to the log, to clients, and to INFO and ROLE. It also logs the
@@ -472,16 +475,20 @@ func (g *Group) await(limit time.Duration, done func() bool) bool {
 	return true
 }
 
-// Leave transfers the leadership, if this node has it, in preparation for a shutdown. It reports whether the shutdown
-// should wait, and must be called until it returns false. Any goroutine may call it.
+// Leave prepares a shutdown: it closes the proxy port, and transfers the leadership if this node has it. It reports
+// whether the shutdown should wait, and must be called until it returns false. Any goroutine may call it.
 func (g *Group) Leave() (wait bool) {
 	transferring := false
+	g.proxy.setLeaving(true)
 	g.withNode(func(n *raftgroup.Node) { transferring = n.Leave(true) })
 	return transferring || g.leaderLog.isHandingOver()
 }
 
 // Stay reverses Leave, when the shutdown has been canceled.
-func (g *Group) Stay() { g.withNode(func(n *raftgroup.Node) { n.Leave(false) }) }
+func (g *Group) Stay() {
+	g.proxy.setLeaving(false)
+	g.withNode(func(n *raftgroup.Node) { n.Leave(false) })
+}
 
 // Stall keeps Raft from ticking and from taking any other step until resume is closed. It is for simulations.
 func (g *Group) Stall(resume <-chan struct{}) { g.withNode(func(*raftgroup.Node) { <-resume }) }

@@ -14,7 +14,7 @@ import (
 
 // health finds the faults that Raft does not notice. Its connections last for months, so they say nothing about a
 // password, a certificate or a firewall that has changed since. Each node therefore opens a new connection to each
-// other node now and then, and tries the one to the leader as the proxy port would.
+// other node now and then.
 type health struct {
 	group    *Group
 	failures atomic.Pointer[[]linkFailure] // the links that have failed twice in a row
@@ -111,11 +111,7 @@ func (h *health) links() (links []linkTarget) {
 // check opens and closes a link, and records the result in c.
 func (h *health) check(l linkTarget, c *linkCheck) {
 	g := h.group
-	service := raftbus.Messages
-	if l.relay {
-		service = relayService
-	}
-	conn, err := g.bus.Dial(g.ctx, raftbus.Target{Address: l.address, ID: l.node}, service, nil)
+	conn, err := g.bus.Dial(g.ctx, raftbus.Target{Address: l.address, ID: l.node}, raftbus.Messages, nil)
 	if err != nil {
 		c.failures++
 		c.err = err

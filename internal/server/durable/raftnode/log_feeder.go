@@ -55,6 +55,9 @@ func (f *logFeeder) apply(ctx context.Context, data []byte, skipFailures bool) e
 			return err
 		}
 		data = rest
+		if r.Kind == changelog.Receipts {
+			continue
+		}
 		if r.Kind == changelog.Commands && len(commands) != 0 && len(r.Data) < fullBatchSize {
 			commands = append(commands, r.Data...)
 			continue

@@ -8,14 +8,17 @@ import (
 	"vermilion/internal/server/engine"
 )
 
-var errBroken = errors.New("the dataset of this node is broken")
+var (
+	errBroken       = errors.New("the dataset of this node is broken")
+	errShuttingDown = errors.New("this node is shutting down")
+)
 
 // CheckLeader returns nil if the node serves as the leader, and otherwise the reason why it does not. Any goroutine may
 // call it, and it does not block.
 func (g *Group) CheckLeader() error {
 	switch s := g.Status(); {
 	case g.engine.Lifecycle.Exiting.Load():
-		return errors.New("this node is shutting down")
+		return errShuttingDown
 	case s.Role == raftgroup.Removed:
 		return errors.New("this node has been removed from the group, or the group has been replaced")
 	case s.Leader == "":
@@ -41,6 +44,8 @@ func (g *Group) CheckLeader() error {
 func (g *Group) CheckReady() error {
 	s := g.Status()
 	switch {
+	case g.proxy.isLeaving.Load():
+		return errShuttingDown
 	case s.Role == raftgroup.Leader && s.Impediment.Severity != raftgroup.Fit && s.HasHealthyFollower:
 		return errors.New("this node " + s.Impediment.Reason)
 	case g.engine.Lifecycle.Exiting.Load(), s.Leader == "", s.Role == raftgroup.Leader, s.Role == raftgroup.Removed:

@@ -91,7 +91,7 @@ func lostCommands(batches []raftgroup.Batch, from, to int64) (commands [][]byte,
 			case changelog.Commands:
 				commands = append(commands, r.Data)
 				missing -= int64(len(r.Data))
-			case digestKind, raftrewind.RecordKind:
+			case digestKind, raftrewind.RecordKind, changelog.Receipts:
 			default:
 				return nil, fmt.Errorf("the writes include a change of the %s", r.Kind)
 			}

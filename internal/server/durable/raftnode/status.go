@@ -201,6 +201,7 @@ func (g *Group) Info(i *infotext.Writer) {
 	i.Num("raft_log_format", int64(s.Format))
 	i.Num("raft_log_bytes", log.CurrentSize)
 	i.Word("raft_log_write_status", infotext.OkOrErr(!log.Failed))
+	g.relayInfo(i)
 	g.verifier.Info(i)
 	i.Num("raft_stripe_max_size", g.stripeLimit.Load())
 	g.timings.info(i)

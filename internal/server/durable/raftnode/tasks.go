@@ -175,6 +175,7 @@ func (g *Group) lead(ctx context.Context, t *tenure, clock int64) {
 	if g.Shared.Establish(w) {
 		signal(g.leaderLog.wake)
 	}
+	g.links.Begin(t.term)
 	g.updateConditions()
 	g.engine.ResumePostponed()
 	g.log.Noticef("This node now serves clients as the leader")
@@ -223,8 +224,9 @@ func (g *Group) stopExecuting() (offset int64) {
 
 // endTenure discards the replies that the last tenure has not confirmed, and stops holding replies.
 //
-// Like Sentinel, it disconnects all clients, so that they look for the new leader.
+// Like Sentinel, it disconnects all clients, so that they look for the new leader. Relays take theirs there.
 func (g *Group) endTenure() {
+	g.links.End()
 	g.engine.DisconnectClients(g.worker, func(s *engine.Session) bool {
 		return isAskingAboutGroup(s) || bringsMessages(s)
 	})

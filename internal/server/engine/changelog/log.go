@@ -36,6 +36,9 @@ type Log struct {
 	messages []placedMessage     // what filter has taken out of these units; guarded by mu
 	records  []Record            // scratch buffer for the Committer; guarded by mu
 
+	receipts   []byte // of the write buffer that is being committed; guarded by mu
+	mayPublish bool   // that buffer may have a Message; guarded by mu
+
 	journal       journalState
 	journalWriter atomic.Pointer[journal.Writer]
 
@@ -58,6 +61,9 @@ type Log struct {
 	// OnCommit, if not nil, is called after Committed has grown through the Committer. It must be set before the server
 	// starts, and must not block.
 	OnCommit func()
+	// OnMessage, if it is set, is called for each Message that the Committer receives, in their order, and before
+	// Offsets includes it. It must not block or retain the message.
+	OnMessage atomic.Pointer[func(Message)]
 	// OriginalName, if not nil, returns the name under which to log a command that rename-command has renamed, and nil
 	// for any other command. The gate must be held exclusively to set it.
 	OriginalName func(name []byte) []byte
@@ -206,9 +212,13 @@ func (c *Log) commit(r *keyspace.Record) (durableOffset int64) {
 	defer c.mu.Unlock()
 	before := c.DurableEnd()
 	c.journal.isUnfinished, c.journal.lacksPosition = r.FromMaster, true
+	c.receipts = r.Receipts
+	c.mayPublish = c.OnMessage.Load() != nil &&
+		slices.ContainsFunc(r.Commands, func(e keyspace.RecordEntry) bool { return e.To == keyspace.ToReplicas })
 	for _, sink := range c.sinks {
 		c.deliver(sink, r)
 	}
+	c.receipts, c.mayPublish = nil, false
 	if c.Replicating {
 		c.noteWrites(r)
 		c.annotateOffset()

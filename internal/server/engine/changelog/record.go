@@ -24,6 +24,10 @@ type Record struct {
 // Commands is the Kind of a Record whose Data is whole RESP-encoded commands and transactions.
 const Commands = ""
 
+// Receipts is the Kind of a Record with the replies to the commands before it; see package relay. It changes no state,
+// and the stream gets no heartbeat for it. The name is short because most writes through a relay have one.
+const Receipts = "r"
+
 const heartbeat = "*1\r\n$4\r\nPING\r\n"
 
 // AppendHeader appends the part of the encoding that precedes Data.
@@ -94,8 +98,14 @@ func (t toCommitter) Append(pieces ...[]byte) (end int64) {
 		start = m.offset
 	}
 	records = append(records, Record{Kind: Commands, Data: units[start:]})
+	if len(c.receipts) != 0 {
+		records = append(records, Record{Kind: Receipts, Data: c.receipts})
+	}
 	end = c.Stream.Append(units)
 	c.Committer.Append(records, end)
+	if onMessage := c.OnMessage.Load(); c.mayPublish && onMessage != nil {
+		_ = EachMessage(units, end-int64(len(units)), *onMessage) // this server has encoded them
+	}
 	clear(records) // release the buffers
 	c.records, c.messages = records, nil
 	return end
