@@ -1,6 +1,7 @@
-// Package cmdline makes redis-backup, redis-migrate, redis-console and redis-pod behave alike. Each of them describes
-// itself as a cobra command and passes it to Run, which adds --help, --version and shell completion, and turns an error
-// into a message and an exit status. The options for connecting to a server, and the format of the log, are here too.
+// Package cmdline makes redis-backup, redis-migrate, redis-relay, redis-console and redis-pod behave alike. Each of
+// them describes itself as a cobra command and passes it to Run, which adds --help, --version and shell completion, and
+// turns an error into a message and an exit status. The options for connecting to a server, and the format of the log,
+// are here too.
 //
 // The programs that have a counterpart in Redis keep its command line, and do not use this package.
 package cmdline

@@ -8,6 +8,7 @@ import (
 	"os/signal"
 	"time"
 
+	"vermilion/internal/base/network"
 	"vermilion/internal/base/process"
 )
 
@@ -22,6 +23,8 @@ type Machine struct {
 	Notify              func(chan<- os.Signal, ...os.Signal)
 	Exit                func(status int)
 	SurviveClosedOutput func()
+	// Network is for event loops.
+	Network network.Network
 
 	// RunServer, if not nil, takes the place of a redis-server process. It runs a server with a command line and the
 	// text of a configuration file until ctx is canceled, and returns an error if the server fails before that.
@@ -32,6 +35,6 @@ type Machine struct {
 func OS(stdout, stderr io.Writer) *Machine {
 	return &Machine{
 		Stdout: stdout, Stderr: stderr, DialTimeout: net.DialTimeout, Listen: net.Listen, Notify: signal.Notify,
-		Exit: os.Exit, SurviveClosedOutput: process.SurviveClosedOutput,
+		Exit: os.Exit, SurviveClosedOutput: process.SurviveClosedOutput, Network: network.OS,
 	}
 }
