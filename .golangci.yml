@@ -46,7 +46,6 @@ linters:
         - (*net.TCPListener).Close
         - (*net.UnixListener).Close
         - (*net/http.Server).Close
-        - (*github.com/libp2p/go-yamux/v5.Session).Close
         - golang.org/x/sys/unix.Close # no file is written through a raw descriptor
         - (*vermilion/internal/net/netpoll.Listener).Close
         - (*vermilion/internal/server/listen.Link).Close

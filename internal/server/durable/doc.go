@@ -8,7 +8,7 @@
 //	     ├── groupstate                                  the users, settings and scripts that the nodes share
 //	     ├── raftverify                                  the comparison of the nodes' data
 //	     ├── raftrewind                                  undoing the lost writes of a deposed leader
-//	     ├── discovery, relaylink <── clients          finding the leader, or being relayed to it
+//	     ├── discovery, relaylink <── clients, relays    finding the leader; serving the sessions of relays
 //	     ├── raftdir ─────────────> the disk             the node's identity, log and snapshots
 //	     ├── raftconvert                                 converting a directory of an old log format
 //	     └── raftbus ─────────────> the other nodes      the connections between nodes
