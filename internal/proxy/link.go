@@ -2,6 +2,7 @@ package proxy
 
 import (
 	"encoding/json"
+	"errors"
 	"maps"
 	"math"
 	"slices"
@@ -26,6 +27,7 @@ type link struct {
 	lastID      uint64
 	unacked     []*client // they may have an acknowledgment for the next pong
 	saidGoodbye bool
+	wasSilent   bool // the relay has left it for that
 
 	heardAt time.Duration // on loop.clock
 	pingDue time.Duration // as the result of loop.now
@@ -57,7 +59,7 @@ func (k *link) closed(err error) {
 		return
 	}
 	l.relay.Stats.Links.Add(-1)
-	l.lostAt, k.unacked = l.now(), nil
+	l.lostAt, k.unacked, k.wasSilent = l.now(), nil, errors.Is(err, errSilent)
 	if len(l.sessions) != 0 {
 		l.previous = k
 	}
@@ -128,7 +130,8 @@ func (k *link) resume(welcome *relay.Welcome) {
 	var cause error
 	for _, id := range slices.Sorted(maps.Keys(sessions)) {
 		c := sessions[id]
-		if err := c.session.Settle(welcome.Known, !old.saidGoodbye && old.welcome.Term != welcome.Term); err != nil {
+		hasFailed := old.wasSilent || (!old.saidGoodbye && old.welcome.Term != welcome.Term)
+		if err := c.session.Settle(welcome.Known, hasFailed); err != nil {
 			lost, cause = lost+1, err
 			c.end()
 		} else if c.mayGoOn() {

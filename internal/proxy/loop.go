@@ -84,8 +84,9 @@ func (l *loop) tick() (mayRest bool) {
 	return len(l.clients) == 0 && l.link == nil
 }
 
-// longSilence returns the silence after which a link is left although no other node is known to lead.
-func (l *loop) longSilence() time.Duration { return max(3*l.timeout, 3*time.Second) }
+// longSilence returns the silence after which a link is left although no other node is known to lead. It outlasts the
+// time after which a group replaces a leader that is stuck in a command.
+func (l *loop) longSilence() time.Duration { return max(6*l.timeout, 3*time.Second) }
 
 var errSilent = errors.New("it is silent")
 

@@ -7,7 +7,6 @@ import (
 	"vermilion/internal/testutil/campaign"
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/grouptest"
-	"vermilion/test/grouptest/simulated"
 	"vermilion/test/oracle"
 	"vermilion/test/world"
 )
@@ -56,7 +55,7 @@ func playFaults(t *testing.T, w *world.World, seed uint64) [][]exchange {
 	}
 	if seed%3 == 1 {
 		for _, n := range s.Nodes {
-			f.addresses, f.relays = append(f.addresses, n.ProxyAddr), append(f.relays, simulated.Host(n))
+			f.addresses, f.relays = append(f.addresses, n.ProxyAddr), append(f.relays, host(n))
 		}
 	} else {
 		f.addresses, f.relays = []string{s.startRelay("--threads", "4").addr}, []*world.Node{s.app}
@@ -109,10 +108,10 @@ func (f *faults) follower(leader *grouptest.Node) *grouptest.Node {
 // holdReplies lets writes commit for a moment whose replies do not reach one relay, and returns its machine.
 func (f *faults) holdReplies(leader *grouptest.Node) *world.Node {
 	relay := f.relays[f.world.Rand.IntN(len(f.relays))]
-	if relay == simulated.Host(leader) {
-		relay = simulated.Host(f.follower(leader))
+	if relay == host(leader) {
+		relay = host(f.follower(leader))
 	}
-	f.world.Block(simulated.Host(leader), relay)
+	f.world.Block(host(leader), relay)
 	time.Sleep(f.upTo(10 * time.Millisecond))
 	return relay
 }
@@ -121,17 +120,17 @@ func (f *faults) transfer(leader *grouptest.Node) { f.Transfer(f.t, f.follower(l
 
 func (f *faults) snapshotAndTransfer(leader *grouptest.Node) {
 	relay, successor := f.holdReplies(leader), f.follower(leader)
-	if relay == simulated.Host(successor) {
+	if relay == host(successor) {
 		f.Heal()
 	}
 	time.Sleep(25 * time.Millisecond) // the successor applies the writes
 	oracle.Want(f.t, successor, "OK", "RAFT", "SNAPSHOT")
 	f.Transfer(f.t, successor)
-	f.world.Reset(simulated.Host(leader), relay)
+	f.world.Reset(host(leader), relay)
 }
 
 func (f *faults) cutLink(leader *grouptest.Node) {
-	f.world.Reset(simulated.Host(leader), f.holdReplies(leader))
+	f.world.Reset(host(leader), f.holdReplies(leader))
 }
 
 // cutBeforeCommit makes the relay come back while the leader has writes that it has yet to commit.
@@ -140,7 +139,7 @@ func (f *faults) cutBeforeCommit(leader *grouptest.Node) {
 		f.Block(leader, n)
 	}
 	time.Sleep(f.upTo(10 * time.Millisecond))
-	f.world.Reset(simulated.Host(leader), f.app)
+	f.world.Reset(host(leader), f.app)
 	time.Sleep(f.upTo(50 * time.Millisecond))
 }
 
@@ -180,13 +179,14 @@ func (f *faults) killAndCut(leader *grouptest.Node) {
 	successor := f.AwaitLeader(f.t)
 	for range 5 {
 		time.Sleep(f.upTo(10 * time.Millisecond))
-		f.world.Reset(simulated.Host(successor), f.app)
+		f.world.Reset(host(successor), f.app)
 	}
 	leader.Start(f.t)
 }
 
 func (f *faults) powerOff(leader *grouptest.Node) {
-	simulated.PowerOff(f.t, leader)
+	host(leader).PowerOff()
+	leader.Kill(f.t)
 	time.Sleep(f.upTo(4 * time.Second))
 	leader.Start(f.t)
 }

@@ -118,7 +118,7 @@ func (s *stage) loseReplies() *grouptest.Node {
 	s.t.Helper()
 	leader := s.AwaitHealthy(s.t)
 	time.Sleep(300 * time.Millisecond) // the relay has its link
-	s.world.Block(simulated.Host(leader), s.app)
+	s.world.Block(host(leader), s.app)
 	return leader
 }
 
@@ -126,7 +126,7 @@ func (s *stage) loseReplies() *grouptest.Node {
 func (s *stage) crash(leader *grouptest.Node) {
 	s.t.Helper()
 	time.Sleep(20 * time.Millisecond) // what has been sent commits
-	s.world.Reset(simulated.Host(leader), s.app)
+	s.world.Reset(host(leader), s.app)
 	leader.Kill(s.t)
 	s.Heal()
 	s.AwaitLeader(s.t)
@@ -166,5 +166,14 @@ func wantClosed(t *testing.T, c *oracle.Client) {
 	t.Helper()
 	if reply, err := c.Read(); !isEnd(err) {
 		t.Fatalf("got %s, %v; want the end of the connection", reply, err)
+	}
+}
+
+func host(n *grouptest.Node) *world.Node { return simulated.Host(n) }
+
+func (s *stage) wantResponse(address, path, part string) {
+	s.t.Helper()
+	if response := s.get(address, path); !strings.Contains(response, part) {
+		s.t.Errorf("the response to %s lacks %q: %q", path, part, response)
 	}
 }

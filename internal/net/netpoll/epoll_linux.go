@@ -186,6 +186,12 @@ func (f *fdConn) start() error {
 	return nil
 }
 
+// canMove reports whether the connection's transport can migrate to another loop now.
+func (c *Conn) canMove() bool {
+	f, ok := c.link.(*fdConn)
+	return ok && !f.pending
+}
+
 // wantedEvents returns the epoll events to register in the current state.
 func (f *fdConn) wantedEvents() uint32 {
 	ev := uint32(unix.EPOLLIN | unix.EPOLLRDHUP | unix.EPOLLET)

@@ -5,8 +5,9 @@ type Move struct {
 	Conn *Conn
 	To   *Loop
 
-	events uint32 // epoll events that triggered the migration
-	moved  bool
+	events  uint32 // epoll events that triggered the migration
+	moved   bool
+	arrived func() // see Conn.MoveTo; may be nil
 }
 
 // Go performs the migration: it hands the connection to the loop m.To, which may use it immediately. If m.To has ended,
@@ -18,18 +19,41 @@ func (m *Move) Go() bool {
 	from.waiter.unregister(c)
 	from.vacate(c.slot)
 	c.loop, m.moved = to, true
-	if to.Post(func() { to.attach(c) }) {
+	arrived := m.arrived
+	if to.Post(func() { to.attach(c, arrived) }) {
 		return true
 	}
 	c.loop = from
 	from.insert(c)
+	if arrived != nil {
+		arrived()
+	}
 	c.Close(nil)
 	return false
 }
 
+// MoveTo migrates the connection to a loop, unless it has unfinished work on its own, or its transport cannot migrate.
+// f then runs on the connection's loop before any other event of the connection.
+func (c *Conn) MoveTo(to *Loop, f func()) {
+	if to == c.loop || !c.canMove() || c.hasWork() {
+		f()
+		return
+	}
+	m := Move{Conn: c, To: to, arrived: f}
+	m.Go()
+}
+
+// hasWork reports whether the connection's loop has work for it.
+func (c *Conn) hasWork() bool {
+	return c.paused || c.finishing || c.dirty || c.resumed || c.whenSent != nil || c.held != nil || c.Unsent() != 0
+}
+
 // attach adds a connection that has migrated from another loop.
-func (l *Loop) attach(c *Conn) {
+func (l *Loop) attach(c *Conn, arrived func()) {
 	l.insert(c)
+	if arrived != nil {
+		arrived()
+	}
 	if err := c.link.start(); err != nil {
 		c.Close(err)
 	} else if !l.deadline.IsZero() {
@@ -40,7 +64,7 @@ func (l *Loop) attach(c *Conn) {
 // tryMigrate chooses a loop for a readable connection, and reports whether it queued a migration. It returns false if
 // the connection stays on this loop or has unfinished work here.
 func (l *Loop) tryMigrate(c *Conn, events uint32) bool {
-	if c.paused || c.finishing || c.dirty || c.resumed || c.whenSent != nil || c.held != nil || c.Unsent() != 0 {
+	if c.hasWork() {
 		return false
 	}
 	if l.poll.activity.stalled.Load() { // the choice could be the stalled loop

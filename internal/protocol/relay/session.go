@@ -227,8 +227,8 @@ func (s *Session) Needs() (position int64, ok bool) {
 }
 
 // Settle is called for a detached session after its receipts. It returns an error if the session cannot be resumed.
-// known is Welcome.Known, and mayHaveCrashed tells whether the previous leader has vanished without a word.
-func (s *Session) Settle(known int64, mayHaveCrashed bool) error {
+// known is Welcome.Known, and hasFailed tells whether the previous leader has crashed or hung, perhaps on this input.
+func (s *Session) Settle(known int64, hasFailed bool) error {
 	position, lacks := s.Needs()
 	switch {
 	case s.flags&Unframed != 0:
@@ -239,9 +239,9 @@ func (s *Session) Settle(known int64, mayHaveCrashed bool) error {
 		return errNoReply
 	case s.stateSize+len(s.note) > MaxRelayMessage/2:
 		return errTooLarge
-	case mayHaveCrashed && s.suspect > s.answered && s.sent > s.answered: // it could bring down every node
+	case hasFailed && s.suspect > s.answered && s.sent > s.answered: // it could bring down every node
 		return errSuspect
-	case mayHaveCrashed:
+	case hasFailed:
 		s.suspect = s.sent
 	}
 	s.repeated = max(s.repeated, s.sent)

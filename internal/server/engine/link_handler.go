@@ -10,7 +10,8 @@ type LinkHandler interface {
 	LinkClosed()
 }
 
-// BecomeLink ends a session after its current command, and passes its connection to h, which must release its ticket.
+// BecomeLink ends a session after its current command, which must not reply, and passes its connection to h. That must
+// release its ticket. The links take turns on the loops, because their sessions cannot migrate when the load rises.
 func (s *Session) BecomeLink(h LinkHandler) {
 	l, conn := s.Loop, s.Conn
 	s.Closing = true
@@ -24,9 +25,12 @@ func (s *Session) BecomeLink(h LinkHandler) {
 			}
 		})
 		if isOpen {
-			conn.UserData, conn.DropAbandoned, conn.LowPriority = h, false, false
-			h.OpenLink(conn)
-			conn.ResumeRead()
+			conn.DropAbandoned, conn.LowPriority = false, false
+			conn.MoveTo(l.Engine.Poll.NextLoop(), func() {
+				conn.UserData = h
+				conn.Write([]byte("+OK\r\n"))
+				h.OpenLink(conn)
+			})
 		}
 	})
 }

@@ -65,7 +65,6 @@ func (g *Group) raftRelay(s *engine.Session, c *command.Ctx) {
 		c.Error("MASTERDOWN This node does not serve as the leader")
 	default:
 		g.links.ServeClient(s)
-		c.OK()
 	}
 }
 

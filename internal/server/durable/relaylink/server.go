@@ -104,7 +104,7 @@ func (s *Server) ServeNode(ctx context.Context, conn net.Conn, isOwn bool) (done
 	return l.done
 }
 
-// ServeClient turns the connection of a session into a link, after the reply to its current command.
+// ServeClient turns the connection of a session into a link, and replies OK.
 func (s *Server) ServeClient(session *engine.Session) {
 	l := s.newLink()
 	l.user = session.User

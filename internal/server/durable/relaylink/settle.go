@@ -129,7 +129,7 @@ var errTooMuch = errors.New("it is too much")
 func (r *settlement) read(span raftgroup.Span, hello relay.Hello, end int64) error {
 	addReceipt := func(encoded []byte) { r.receipts = append(r.receipts, encoded...) }
 	addMessage := func(m changelog.Message) {
-		if m.Position > hello.From && m.Position <= end {
+		if m.Position <= end {
 			r.messages.add(m)
 		}
 	}
