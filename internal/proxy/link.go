@@ -146,8 +146,8 @@ func (k *link) resume(welcome *relay.Welcome) {
 	l.relay.Stats.Resumed.Add(int64(len(resumed)))
 	l.relay.Stats.Lost.Add(int64(lost))
 	if lost != 0 {
-		l.relay.cfg.Logf("Disconnected %d clients that can't be resumed on %s. For the last of them, %v.", lost, k.leader,
-			cause)
+		l.relay.cfg.Logf("Disconnected %d clients that can't be resumed on %s. For the last of them, %v.",
+			lost, k.leader, cause)
 	}
 	all := slices.Concat(resumed, waiting)
 	for _, c := range all {

@@ -15,8 +15,8 @@ import (
 
 const (
 	tickPeriod = 50 * time.Millisecond
-	// shortSilence is the silence after which a link is left if another node leads. A leader that is alive ends the link
-	// by itself.
+	// shortSilence is the silence after which a link is left if another node leads. A leader that is alive ends the
+	// link by itself.
 	shortSilence = 3 * relay.PingInterval
 	// idleTimeout is how long a link without clients is kept.
 	idleTimeout = 10 * time.Second

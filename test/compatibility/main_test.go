@@ -64,6 +64,7 @@ var groupFixtures = []fixture{
 	{"killed-group", writeKilledGroup, checkKilledGroup},
 	{"raised-group", writeRaisedGroup, checkRaisedGroup},
 	{"group-with-standbys", writeGroupWithStandbys, checkGroupWithStandbys},
+	{"relayed-group", writeRelayedGroup, checkRelayedGroup},
 	{"durable-cluster", writeDurableCluster, checkDurableCluster},
 }
 

@@ -15,7 +15,7 @@ const faultsPerWorld = 25
 
 func TestFaults(t *testing.T) {
 	t.Parallel()
-	for seed := range campaign.Seeds(t, 20) {
+	for seed := range campaign.Seeds(t, 40) {
 		world.RunSeed(t, seed, func(t *testing.T, w *world.World) {
 			exchanges := playFaults(t, w, seed)
 			reference := w.Start("reference")

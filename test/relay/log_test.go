@@ -118,7 +118,7 @@ func checkReceipts(t *testing.T, records []changelog.Record) (counts int) {
 func readLog(t *testing.T, n *world.Node) (records []changelog.Record) {
 	t.Helper()
 	const entryHeader = 25
-	log, err := wal.Open(n.Disk(), world.Dir+"/raft/log", wal.Options{})
+	log, err := wal.Open(n.Disk(), world.Dir+"/raft/wal", wal.Options{ReadOnly: true})
 	if err != nil {
 		t.Fatal(err)
 	}

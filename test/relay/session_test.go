@@ -55,7 +55,7 @@ func TestStateCarriesOn(t *testing.T) {
 		c.Must(t, "WATCH", "n")
 		s.failOver(func() {})
 		send(t, c, "MULTI", "INCR n", "EXEC", "GET n")
-		wantReplies(t, c, "OK", "QUEUED", "", "1")
+		wantReplies(t, c, "OK", "QUEUED", null, "1")
 	})
 }
 
@@ -86,7 +86,7 @@ func TestBlockedCommandsCarryOn(t *testing.T) {
 		wantReplies(t, reader, "stream 1-0 f v")
 		wantReplies(t, consumer, "stream 1-0 f v")
 		oracle.Want(t, served, "b", "LRANGE", "jobs", "0", "-1")
-		wantReplies(t, timed, "")
+		wantReplies(t, timed, null)
 		if waited := time.Since(began).Round(time.Second); waited != 70*time.Second {
 			t.Errorf("BLPOP has waited for %v of simulated time", waited)
 		}

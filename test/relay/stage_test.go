@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"os"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,6 +19,8 @@ import (
 	"vermilion/test/oracle"
 	"vermilion/test/world"
 )
+
+func TestMain(m *testing.M) { os.Exit(oracle.Main(m)) }
 
 // A stage is a group in a world, and a machine for redis-relay.
 type stage struct {
@@ -54,8 +57,8 @@ type program struct {
 func (s *stage) startRelay(args ...string) *program {
 	s.t.Helper()
 	s.ports++
-	suffix := string(rune('0' + s.ports))
-	p := &program{addr: s.app.IP() + ":700" + suffix, metricsAddr: s.app.IP() + ":900" + suffix, exited: make(chan int, 1)}
+	at := func(base int) string { return net.JoinHostPort(s.app.IP(), strconv.Itoa(base+s.ports)) }
+	p := &program{addr: at(7000), metricsAddr: at(9000), exited: make(chan int, 1)}
 	sockets, notified := s.app.NewProcess(), make(chan chan<- os.Signal, 1)
 	machine := &cmdline.Machine{
 		Stdout: io.Discard, Stderr: eventWriter{s.world}, Network: sockets, SurviveClosedOutput: func() {},
@@ -153,10 +156,15 @@ func send(t *testing.T, c *oracle.Client, lines ...string) {
 	}
 }
 
+// null stands for a null reply in wantReplies.
+const null = "(null)"
+
 func wantReplies(t *testing.T, c *oracle.Client, replies ...string) {
 	t.Helper()
-	for _, reply := range replies {
-		oracle.Want(t, c.Next(), reply)
+	for _, want := range replies {
+		if got, err := c.Read(); !got.Is(want) && (want != null || !got.Null) {
+			t.Fatalf("got %s, %v; want %.100q", got, err, want)
+		}
 	}
 }
 

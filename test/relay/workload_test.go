@@ -181,8 +181,8 @@ func (w *workload) startMessages() {
 	}
 }
 
-// startCache starts a client that reads a key again only after an invalidation. It ends when it has seen the last value,
-// which a lost invalidation prevents.
+// startCache starts a client that reads a key again only after an invalidation. It ends when it has seen the last
+// value, which a lost invalidation prevents.
 func (w *workload) startCache() {
 	c := w.client()
 	c.Must(w.t, "HELLO", "3")

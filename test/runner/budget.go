@@ -27,6 +27,7 @@ var gateBudgets = &budgets{
 		"internal/command":                   40 * time.Second,
 		"internal/server/engine/integration": 60 * time.Second,
 		"internal/keyspace":                  35 * time.Second,
+		"test/relay":                         60 * time.Second,
 		"test/cluster":                       45 * time.Second,
 		"internal/server/persistence/integration": 45 * time.Second,
 		"internal/server/ft":                      40 * time.Second,

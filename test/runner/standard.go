@@ -43,6 +43,7 @@ var (
 	// worldSuites contain the tests that match worldTests.
 	worldSuites = []string{
 		"test/world", "test/grouptest/simulated", "test/groupnodes", "test/groupports", "test/slotmigration",
+		"test/relay",
 	}
 )
 
@@ -55,6 +56,7 @@ const (
 	worldTests = "SentinelReplacesPausedMaster|GroupSurvivesPowerFailures|ClusterOutlivesALeader|" +
 		"VerifyInBackground|MajorityOutvotesTheLeader|CutOffNodeDistrusts|SlowCommitIsVisible|SlowDownload|" +
 		"ProxyFollowsFailures|RedirectionsAgreeWithStatus|UnreportedHangup|TestSentinelPort$|" +
+		"StateCarriesOn|MissNothing|ReceiptsAreInPlace|TrackingCarriesOn|" +
 		"TestMigrateSlots|DuringCutover|MigrationAborted|ImportSlots"
 	// concurrentTests matches the multi-goroutine tests in sharedStructures. TestBigSnapshotIsPointInTime is left to
 	// the full run, because it takes up to 30 s under the race detector and would lengthen the last phase.

@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"strconv"
 	"testing"
 
 	"vermilion/test/grouptest"
@@ -47,6 +48,52 @@ func upgradeGroups(t *testing.T, groups ...*grouptest.Group) {
 }
 
 func TestGroup(t *testing.T) { upgradeGroups(t, grouptest.Start(t, groupOptions(t))) }
+
+// The two releases cannot relay to each other. Before the switch to the new log format, a node can go back.
+func TestProxyPorts(t *testing.T) {
+	options := groupOptions(t)
+	options.ClientPorts = true
+	g := grouptest.Start(t, options)
+	leader := g.AwaitHealthy(t)
+	dial := func(n *grouptest.Node) *oracle.Client {
+		conn, err := g.Dial(n.ProxyAddr)
+		if err != nil {
+			return nil
+		}
+		t.Cleanup(func() { conn.Close() })
+		c := oracle.NewClient(conn)
+		c.Send("AUTH", password)
+		return c
+	}
+	login := func(n *grouptest.Node) (c *oracle.Client) {
+		oracle.Eventually(t, "an open proxy port", func() bool {
+			c = dial(n)
+			return c != nil
+		})
+		oracle.Want(t, c.Next(), "OK")
+		return c
+	}
+	c, followers := login(leader), g.Others(leader)
+	for i, n := range followers {
+		n.Upgrade(t, oracle.Ours(t))
+		g.AwaitHealthy(t)
+		oracle.Eventually(t, "a closed proxy port", func() bool { return dial(n) == nil })
+		oracle.AwaitPart(t, n, "raft_ready:1", "INFO", "raft")
+		oracle.Want(t, c, strconv.Itoa(i+1), "INCR", "n")
+	}
+	followers[0].Upgrade(t, previous.Server(t))
+	g.AwaitHealthy(t)
+	oracle.Want(t, login(followers[0]), "3", "INCR", "n")
+
+	for _, n := range []*grouptest.Node{followers[0], leader} {
+		n.Upgrade(t, oracle.Ours(t))
+		g.AwaitHealthy(t)
+	}
+	oracle.AwaitPart(t, g, "raft_log_format:6", "INFO", "raft")
+	for i, n := range g.Nodes {
+		oracle.Want(t, login(n), strconv.Itoa(i+4), "INCR", "n")
+	}
+}
 
 // The previous release can keep a group in a format that this one does not write.
 func TestGroupInLogFormat4(t *testing.T) {

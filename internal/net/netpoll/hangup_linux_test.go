@@ -164,3 +164,36 @@ func TestPauseDropsAbandonedInput(t *testing.T) {
 	client.Close()
 	receive(t, closed)
 }
+
+// catchingUp is a Carrier whose link catches up, and reports a hangup, just as IsCurrent is called.
+type catchingUp struct {
+	pipeEnd
+	conn *Carried
+}
+
+func (*catchingUp) Closed(error) {}
+
+func (c *catchingUp) IsCurrent() bool {
+	c.conn.report.Store(&Abandoned)
+	return true
+}
+
+func TestHangupReportedDuringMayRun(t *testing.T) {
+	mayRun := make(chan bool, 1)
+	l := start(t, 1, &funcs{
+		open: func(c *Conn) { c.DropAbandoned = true },
+		data: func(c *Conn, _ []byte) int {
+			mayRun <- c.MayRun()
+			return 0
+		},
+	}, Options{}).Loops()[0]
+	l.Post(func() {
+		carrier := new(catchingUp)
+		carrier.conn = l.NewCarried(Info{}, carrier)
+		carrier.conn.Open(nil)
+		carrier.conn.Feed([]byte("1"))
+	})
+	if receive(t, mayRun) {
+		t.Error("the input of a client that has given up may run")
+	}
+}

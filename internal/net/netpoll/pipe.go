@@ -72,16 +72,20 @@ func (e *pipeEnd) Send(p []byte) int {
 
 // Close implements net.Conn.
 func (e *pipeEnd) Close() error {
+	e.end()
+	return nil
+}
+
+func (e *pipeEnd) end() {
 	to := e.peer
 	to.mu.Lock()
 	defer to.mu.Unlock()
 	to.ended = true
 	to.post()
-	return nil
 }
 
 // Closed implements Carrier.
-func (e *pipeEnd) Closed(error) { e.Close() }
+func (e *pipeEnd) Closed(error) { e.end() }
 
 // WantsInput implements Carrier.
 func (*pipeEnd) WantsInput() {}

@@ -153,6 +153,8 @@ raft_dropped_messages raft_dropped_messages_total
 raft_failed_logins raft_failed_logins_total
 raft_failed_rewinds raft_failed_rewinds_total
 raft_leader_changes raft_leader_changes_total
+raft_proxy_lost_clients raft_proxy_lost_clients_total
+raft_proxy_resumed_clients raft_proxy_resumed_clients_total
 raft_rewinds raft_rewinds_total
 raft_verify_mismatches raft_verify_mismatches_total
 `
@@ -181,6 +183,8 @@ raft_snapshot_index
 raft_max_follower_lag
 raft_uncommitted_bytes
 raft_write_limit
+raft_relay_links
+raft_proxy_clients
 raft_log_bytes
 raft_log_write_status
 raft_last_verified_time

@@ -73,7 +73,9 @@ type Span struct {
 // position of the dataset.
 func (n *Node) SpanAfter(offset int64) Span {
 	at := &n.dataset.at
-	s := Span{History: n.membership.History, From: at.Offset, To: at.Offset, log: n.log, after: at.Index, last: at.Index}
+	s := Span{
+		History: n.membership.History, From: at.Offset, To: at.Offset, log: n.log, after: at.Index, last: at.Index,
+	}
 	first, _ := n.log.FirstIndex() // cannot fail
 	for _, b := range slices.Backward(n.boundaries) {
 		if s.From <= offset || b.index+1 < first || b.history != s.History {

@@ -233,8 +233,9 @@ func (s *Session) restoreSettings(text []byte, mayAssume func(*acl.User) bool) e
 	e, saved := s.Loop.Engine, &s.relayed.settings
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.DisallowUnknownFields()
+	isUnprintable := func(c rune) bool { return c < '!' || c > '~' }
 	if decoder.Decode(saved) != nil || saved.DB < 0 || saved.DB >= e.Space.Databases() ||
-		strings.ContainsFunc(saved.Name+saved.LibName+saved.LibVersion, func(c rune) bool { return c < '!' || c > '~' }) {
+		strings.ContainsFunc(saved.Name+saved.LibName+saved.LibVersion, isUnprintable) {
 		return errBadState
 	}
 	if _, err := fmt.Sscanf(saved.User, "%x", &saved.User); err != nil && saved.User != "" {

@@ -16,7 +16,7 @@ var streamingCommands = []string{"MONITOR", "SUBSCRIBE", "PSUBSCRIBE", "SSUBSCRI
 
 // unsupportedCommands do not have exactly one reply, or switch the connection to another protocol.
 var unsupportedCommands = []string{"UNSUBSCRIBE", "PUNSUBSCRIBE", "SUNSUBSCRIBE", "SYNC", "PSYNC", "REPLCONF",
-	"REPLREAD START", "CLIENT REPLY"}
+	"REPLREAD START", "CLIENT REPLY", "RAFT RELAY"}
 
 // statefulCommands change the state of a connection, which therefore cannot return to the pool.
 var statefulCommands = []string{"AUTH", "HELLO", "RESET", "QUIT", "SELECT", "MULTI", "EXEC", "DISCARD", "WATCH",

@@ -87,17 +87,17 @@ func (p *program) serveHTTP() (stop func(), err error) {
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /metrics", p.writeMetrics)
-	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { fmt.Fprintln(w, "ok") })
+	mux.HandleFunc("GET /healthz", func(w http.ResponseWriter, _ *http.Request) { w.Write([]byte("ok\n")) })
 	mux.HandleFunc("GET /ready", func(w http.ResponseWriter, _ *http.Request) {
 		if obstacle := p.obstacle(); obstacle != "" {
 			http.Error(w, obstacle, http.StatusServiceUnavailable)
 		} else {
-			fmt.Fprintln(w, "ok")
+			w.Write([]byte("ok\n"))
 		}
 	})
 	const timeout = 10 * time.Second
 	server := &http.Server{Handler: mux, ReadTimeout: timeout, WriteTimeout: timeout}
-	go server.Serve(listener)
+	go server.Serve(listener) //nolint:errcheck // returns when the listener is closed
 	return func() { server.Close() }, nil
 }
 

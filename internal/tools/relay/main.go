@@ -28,8 +28,8 @@ import (
 	"vermilion/internal/tools/remote"
 )
 
-const description = `Gives an application one address for a Raft group. Its connections stay open when the leader changes or a node fails,
-each write runs exactly once, and subscribers miss no message.
+const description = `Gives an application one address for a Raft group. Its connections stay open when the leader
+changes or a node fails, each write runs exactly once, and subscribers miss no message.
 
 NODES are the data ports of some nodes, as host:port,host:port or rediss://user@host:port,host:port. The relay finds the
 others by itself. Log in as the application's user: clients log in as usual, but only the sessions of the relay's own

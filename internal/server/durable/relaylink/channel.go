@@ -81,7 +81,8 @@ func (l *link) infoOf(o relay.Origin) netpoll.Info {
 		local = link.Remote.Addr()
 	}
 	return netpoll.Info{
-		Remote: netip.AddrPortFrom(remote, o.Remote.Port()), Local: netip.AddrPortFrom(local, o.Local.Port()), TLS: o.TLS,
+		Remote: netip.AddrPortFrom(remote, o.Remote.Port()), Local: netip.AddrPortFrom(local, o.Local.Port()),
+		TLS: o.TLS,
 	}
 }
 

@@ -1,5 +1,5 @@
-// Package relaylink is the leader's end of the links from relays: the proxy ports of all nodes, and redis-relay. Package
-// relay describes the protocol, and the engine writes the frames and logs the receipts.
+// Package relaylink is the leader's end of the links from relays: the proxy ports of all nodes, and redis-relay.
+// Package relay describes the protocol, and the engine writes the frames and logs the receipts.
 //
 //	relay ══ link ══> event loop ──> one netpoll.Carried connection and one session for each client
 //
@@ -17,8 +17,8 @@
 //
 // The commands of a client that has timed out must not run after its later ones (see netpoll.Hangup). They may be
 // waiting on either side or in the network, so the relay's report of a hangup overtakes the client's input. The leader
-// sends pings, and a pong follows the reports of all earlier hangups. Unless a recent ping has been answered, the leader
-// waits for a new one before it runs a client's input. If that ping stalls, the leader waits for another.
+// sends pings, and a pong follows the reports of all earlier hangups. Unless a recent ping has been answered, the
+// leader waits for a new one before it runs a client's input. If that ping stalls, the leader waits for another.
 //
 // The leader closes a silent link, so that the blocked clients of a dead relay are given no elements.
 package relaylink

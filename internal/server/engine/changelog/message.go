@@ -31,7 +31,8 @@ func EachMessage(commands []byte, offset int64, visit func(Message)) error {
 		if len(argv) != 3 {
 			continue
 		}
-		if sharded := bytes.EqualFold(argv[0], []byte("spublish")); sharded || bytes.EqualFold(argv[0], []byte("publish")) {
+		sharded := bytes.EqualFold(argv[0], []byte("spublish"))
+		if sharded || bytes.EqualFold(argv[0], []byte("publish")) {
 			visit(Message{offset, sharded, argv[1], argv[2]})
 		}
 	}
