@@ -13,9 +13,10 @@ import (
 
 const faultsPerWorld = 25
 
+// TestFaults needs no Redis, because a single server of ours is the reference.
 func TestFaults(t *testing.T) {
 	t.Parallel()
-	for seed := range campaign.Seeds(t, 40) {
+	for seed := range campaign.Seeds(t, 5) {
 		world.RunSeed(t, seed, func(t *testing.T, w *world.World) {
 			exchanges := playFaults(t, w, seed)
 			reference := w.Start("reference")

@@ -49,13 +49,19 @@ func TestRevokedUserLosesItsSessions(t *testing.T) {
 		follower := s.Others(leader)[0]
 		other := s.dial(follower.ProxyAddr)
 		other.Must(t, "AUTH", "other", "pw")
+		s.Must(t, "ACL", "SETUSER", "disabled", "on", ">pw", "+@all")
+		disabled := s.dial(follower.ProxyAddr)
+		disabled.Must(t, "AUTH", "disabled", "pw")
 
-		s.Block(leader, follower) // the proxy port does not hear that the session has been closed
+		s.Block(leader, follower) // the proxy port does not hear that the sessions have been closed
+		s.Must(t, "ACL", "SETUSER", "disabled", "off")
+		oracle.Want(t, s, "1", "CLIENT", "KILL", "USER", "disabled")
 		s.Must(t, "ACL", "DELUSER", "app", "other")
 		s.world.Reset(host(leader), host(follower))
 		s.Heal()
 		wantClosed(t, app)
 		wantClosed(t, other)
+		wantClosed(t, disabled)
 		oracle.AwaitPart(t, leader, "raft_relay_links:0", "INFO", "raft")
 	})
 }

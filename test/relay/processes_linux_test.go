@@ -23,9 +23,9 @@ func TestProcessWithTLSAndUnixSocket(t *testing.T) {
 	node := authority.Issue("node")
 	options := grouptest.Options{Password: "secret", ElectionTimeout: grouptest.SteadyTimeout, Args: []string{
 		"--port", "0", "--tls-replication", "yes", "--io-threads", "2",
+		"--tls-cert-file", node.Cert, "--tls-key-file", node.Key, "--tls-ca-cert-file", authority.File,
 	}}
 	g := grouptest.New(t, options)
-	}})
 	for _, n := range g.Nodes {
 		n.Args = []string{"--tls-port", n.Port}
 		n.Start(t)

@@ -244,9 +244,9 @@ func (s *Session) restoreSettings(text []byte, mayAssume func(*acl.User) bool) e
 	s.Auth = Auth{Authenticated: saved.Authenticated, refused: saved.Refused}
 	if saved.Authenticated {
 		user := e.Users.Get(saved.User)
-		if user == nil || !mayAssume(user) {
+		if user == nil || !user.Enabled() || !mayAssume(user) { // a CLIENT KILL may have missed the session
 			s.Auth.Authenticated = false
-			return errors.New("its user has been deleted, or is not that of the relay")
+			return errors.New("its user has been deleted or disabled, or is not that of the relay")
 		}
 		s.User = user
 		s.account.Rejoin(e.Counters.Accounts.Of(user))
