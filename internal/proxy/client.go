@@ -20,9 +20,10 @@ type client struct {
 	id        uint64        // see loop.sessions; 0 before the first link
 	arrivedAt time.Duration // on loop.clock
 
-	hangup    *netpoll.Hangup // nil unless the client has hung up
-	hungUpAt  time.Duration
-	stalledAt time.Duration // when its input was last held up for long; 0 if never
+	hangup     *netpoll.Hangup // nil unless the client has hung up
+	hungUpAt   time.Duration
+	stalledAt  time.Duration // when its input was last held up for long; 0 if never
+	answeredAt time.Duration // when it was last sent output; 0 if never
 
 	inputEnded, sentEOF bool
 	hasEnded            bool // its session has
@@ -159,8 +160,11 @@ func (c *client) checkHangup() {
 	if !ok {
 		return
 	}
-	// The rest of a large value, and the FIN behind it, arrive some time after the stall.
 	now := c.loop.now()
+	if c.answeredAt != 0 { // the kernel records no times for a Unix socket
+		h.Unanswered = min(h.Unanswered, now-c.answeredAt)
+	}
+	// The rest of a large value, and the FIN behind it, arrive some time after the stall.
 	if c.loop.hasStalled(now) || (c.stalledAt != 0 && now-c.stalledAt < min(h.Unanswered, drainTimeout)) {
 		h.Waited = netpoll.LongStall
 	}
@@ -190,7 +194,7 @@ func (c *client) receive(m relay.Message) error {
 	}
 	if len(output) != 0 {
 		c.conn.Write(output)
-		c.output += int64(len(output))
+		c.output, c.answeredAt = c.output+int64(len(output)), c.loop.now()
 	}
 	switch {
 	case m.Kind == relay.KindClose:
