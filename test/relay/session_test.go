@@ -8,6 +8,7 @@ import (
 
 	"vermilion/test/grouptest"
 	"vermilion/test/oracle"
+	"vermilion/test/world"
 )
 
 func TestPipelineGetsItsTrueReplies(t *testing.T) {
@@ -215,14 +216,16 @@ func TestForcedRecoveryClosesSessionsInDoubt(t *testing.T) {
 func TestFatalCommandStopsTwoNodesAtMost(t *testing.T) {
 	simulate(t, grouptest.Options{}, func(t *testing.T, s *stage) {
 		for _, n := range s.Nodes {
-			s.world.SetDistance(host(n), s.app, 10*time.Millisecond)
+			s.world.SetDistance(host(n), s.app, 100*time.Millisecond)
 		}
 		c := s.dial(s.startRelay().addr)
-		c.Must(t, "PING")
-		c.Send("EVAL", "redis.log(redis.LOG_WARNING, 'fa' .. 'tal command')", "0")
+		script := c.Must(t, "SCRIPT", "LOAD", "redis.log(redis.LOG_WARNING, 'fa' .. 'tal command')").Text
+		c.Send("EVALSHA", script, "0")
 		for runs := 1; runs <= 2; runs++ {
-			for s.world.CountLogged("fatal command") < runs {
-				time.Sleep(time.Millisecond)
+			for start := time.Now(); s.world.CountLogged("fatal command") < runs; time.Sleep(10 * time.Millisecond) {
+				if time.Since(start) > world.Patience {
+					t.Fatalf("the command has run %d times, want %d", runs-1, runs)
+				}
 			}
 			leader := s.AwaitLeader(t)
 			s.world.Reset(host(leader), s.app)
