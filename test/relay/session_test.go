@@ -220,7 +220,7 @@ func TestFatalCommandStopsTwoNodesAtMost(t *testing.T) {
 		}
 		c := s.dial(s.startRelay().addr)
 		script := c.Must(t, "SCRIPT", "LOAD", "redis.log(redis.LOG_WARNING, 'fa' .. 'tal command')").Text
-		c.Send("EVALSHA", script, "0")
+		c.Send("EVALSHA", string(script), "0")
 		for runs := 1; runs <= 2; runs++ {
 			for start := time.Now(); s.world.CountLogged("fatal command") < runs; time.Sleep(10 * time.Millisecond) {
 				if time.Since(start) > world.Patience {

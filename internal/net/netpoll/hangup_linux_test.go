@@ -79,7 +79,8 @@ func TestHangupDuringOwnRequest(t *testing.T) {
 			receive(t, busy)
 			time.Sleep(c.beforeRequest)
 			if c.beforeClose == 0 { // the request and the FIN share a segment, however slow this machine is
-				withDescriptor(client, func(fd int) { unix.SetsockoptInt(fd, unix.IPPROTO_TCP, unix.TCP_CORK, 1) })
+				raw, _ := client.SyscallConn()
+				raw.Control(func(fd uintptr) { unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_CORK, 1) })
 			}
 			send(t, client, "2")
 			time.Sleep(c.beforeClose)
