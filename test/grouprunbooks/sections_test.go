@@ -25,6 +25,7 @@ var withoutRunbook = []string{
 
 	// These describe behavior or the options of clients, and have no steps.
 	cluster + "Guarantees and limits", troubleshooting + "RAFT STATUS reports a problem",
+	clients + "What a connection survives", clients + "When a relay stops",
 	clients + "The proxy port", clients + "Sentinel mode", clients + "The Sentinel port", clients + "Cluster mode",
 	clients + "Load balancers and readiness", clients + "Reading from followers",
 	recovery + "Prepare the clients", recovery + "Wait for the standby site", recovery + "Limits",

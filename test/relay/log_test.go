@@ -65,7 +65,7 @@ func TestReceiptsAreInPlace(t *testing.T) {
 			})
 		}
 		repeat(relayed, func(i string) [][]string {
-			return [][]string{{"DBSIZE"}, {"SET", "shared", "relayed" + i}, {"SET", "shared", "relayed" + i}}
+			return [][]string{{"DBSIZE"}, {"SET", "shared", "relayed first"}, {"SET", "shared", "relayed" + i}}
 		})
 		for j := range 6 {
 			c := s.dial(leader.Addr)
@@ -94,7 +94,7 @@ var countReply = regexp.MustCompile(`:(\d+)\r\n\+OK`)
 // counted it. It returns the number of such replies.
 func checkReceipts(t *testing.T, records []changelog.Record) (counts int) {
 	t.Helper()
-	keys, unanswered := 1, 0
+	keys, unanswered, pipelines := 1, 0, 0
 	for _, r := range records {
 		if r.Kind == changelog.Receipts {
 			unanswered -= min(unanswered, bytes.Count(r.Data, []byte("+OK")))
@@ -109,6 +109,10 @@ func checkReceipts(t *testing.T, records []changelog.Record) (counts int) {
 			if revealed, _ := strconv.Atoi(string(match[1])); revealed > keys {
 				t.Fatalf("a receipt reveals %d keys, but the log has only %d before it", revealed, keys)
 			}
+		}
+		pipelines += bytes.Count(r.Data, []byte("relayed first"))
+		if r.Kind == changelog.Receipts && counts != pipelines {
+			t.Fatalf("the first writes of %d pipelines are logged, but the receipts of %d", pipelines, counts)
 		}
 	}
 	return counts

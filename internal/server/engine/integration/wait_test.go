@@ -28,6 +28,7 @@ var hangupRules = []struct {
 	{"tier", netpoll.RunUnlessAbandoned, netpoll.RunUnlessAbandoned},
 	{"order", netpoll.RunUnlessAbandoned, netpoll.RunUnlessAbandoned},
 	{"reader", netpoll.Run, netpoll.RunUnlessAbandoned},
+	{"ack", netpoll.Run, netpoll.RunUnlessAbandoned},
 	{"room", netpoll.Run, netpoll.RunUnlessAbandoned},
 	{"keys", netpoll.Drop, netpoll.Drop},
 	{"others", netpoll.Drop, netpoll.Drop},
