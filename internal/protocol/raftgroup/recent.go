@@ -52,12 +52,16 @@ func (n *Node) dropOldBoundaries() {
 	}
 }
 
-// oldestRecent returns the index after which the entries are recent.
-func (n *Node) oldestRecent() uint64 {
-	if n.dropOldBoundaries(); len(n.boundaries) == 0 || n.membership.Format < ReceiptsFormat {
+// oldestRecent returns the index after which the entries are recent. So that the log stays within its limits, a
+// snapshot at the given index covers no more of them than would cause another one.
+func (n *Node) oldestRecent(snapshotIndex uint64) uint64 {
+	n.dropOldBoundaries()
+	limit := n.log.SizeAfter(snapshotIndex) + n.backlog.threshold
+	i := slices.IndexFunc(n.boundaries, func(b boundary) bool { return n.log.SizeAfter(b.index) <= limit })
+	if i < 0 || n.membership.Format < ReceiptsFormat {
 		return math.MaxUint64
 	}
-	return n.boundaries[0].index
+	return n.boundaries[i].index
 }
 
 // A Span is a range of whole batches that have committed.

@@ -183,7 +183,7 @@ func (n *Node) queueCompaction(s snapshot, keepAfter uint64) {
 // leader keeps entries for reachable followers that lag, and every node keeps the recent ones for relays, but not
 // beyond the previous snapshot.
 func (n *Node) entriesNeededAfter(index uint64) uint64 {
-	needed := min(index, n.oldestRecent())
+	needed := min(index, n.oldestRecent(index))
 	if n.tenure != nil {
 		n.raft.WithProgress(func(id uint64, _ raft.ProgressType, p tracker.Progress) {
 			if n.peerByID(id) != nil {
