@@ -62,6 +62,12 @@ func TestSentinelPort(t *testing.T) {
 		}
 		oracle.Want(t, c.Next(), "message +sdown master orders "+hostAndPort(g.follower))
 		oracle.Want(t, c, "pong ", "PING")
+
+		// Some clients ask the next node only if they cannot get in.
+		c = g.dial(g.follower.SentinelAddr)
+		if reply, err := c.Read(); err != nil || !reply.IsErrorWith("MASTERDOWN") {
+			t.Errorf("a node without a leader greets a new client with %s, %v", reply, err)
+		}
 	})
 }
 

@@ -152,3 +152,9 @@ func (x *ExtraPort) secureAndServe(ctx context.Context, c Client) {
 	}
 	x.Serve(ctx, c)
 }
+
+// Reject sends an error reply to a client that belongs to no event loop, and disconnects it.
+func (p *Ports) Reject(c Client, msg string) {
+	reject(c.Conn, []byte("-"+msg+"\r\n"))
+	p.Release(&c.Info)
+}

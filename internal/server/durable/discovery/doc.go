@@ -20,6 +20,7 @@
 //   - MASTER fails with MASTERDOWN. If it described a master with the flag s_down, node-redis would ask the same node
 //     again and again.
 //   - MASTERS returns an empty list. On an error, redis-py would not ask the other nodes.
+//   - The Sentinel port turns new clients away. Lettuce asks the next node only if it cannot connect.
 //
 // # Replicas
 //

@@ -15,7 +15,13 @@ func (s *Service) Listen(encrypted func() bool) error {
 	e := s.engine
 	s.port = listen.ExtraPort{
 		Ports: &e.Ports, Purpose: "Raft Sentinel", Encrypted: encrypted,
-		Serve: func(_ context.Context, c listen.Client) { e.AdoptClient(c, engine.SentinelPort) },
+		Serve: func(_ context.Context, c listen.Client) {
+			if s.topology().Leader < 0 {
+				e.Ports.Reject(c, errNoLeader)
+				return
+			}
+			e.AdoptClient(c, engine.SentinelPort)
+		},
 	}
 	return s.port.Open(e.Cfg.RaftSentinelPort)
 }
