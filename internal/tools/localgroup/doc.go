@@ -1,11 +1,13 @@
 // Package localgroup implements redis-server --local-group, which runs a Raft group of three nodes on this machine, for
 // trying out the durable mode.
 //
-//	client ──> port 6379 ──relay──> raft-proxy-port of a node (6394 to 6396) ──> the leader (6391 to 6393)
+//	client ──> port 6379 ──┬──> redis-relay, in this process ────────────┬──> the leader (6391 to 6393)
+//	                       └──> raft-proxy-port of a node (6394 to 6396) ┘
 //
 // Each node is a child process, so that the user can kill it. A node that has exited is restarted after a moment, as a
-// service manager would do. The relay plays the part of a load balancer: its address works whichever node is down. As
-// in a deployment, it is the nodes that find the leader.
+// service manager would do. A client of this machine goes through redis-relay, so its connection outlives any node. The
+// nodes trust that relay as a local client, so clients of other hosts go to a proxy port. So do all if the relay cannot
+// log in.
 //
 // With --standbys, up to three more nodes form a standby site (6397 to 6399, with the proxy ports 6400 to 6402).
 //

@@ -34,6 +34,7 @@ type group struct {
 	name         string
 	nodes        []*node      // groupSize nodes, and then those of the second site
 	out          *log.Logger  // for messages to the user
+	relayAddress string       // see startRelay
 	lastAnswered atomic.Int32 // the index of the node that was last seen to lead, or to which a client was relayed
 }
 
@@ -110,6 +111,9 @@ func runGroup(ctx context.Context, o *options, dir string, out *log.Logger) erro
 		out.Printf("Continuing the group in %s on other ports. Its directories keep their names.", dir)
 	}
 	return superviseAll(ctx, []*group{g}, func(ctx context.Context) error {
+		if err := g.startRelay(ctx); err != nil {
+			return err
+		}
 		for _, listener := range listeners {
 			go g.relayAll(ctx, listener)
 		}

@@ -2,6 +2,7 @@ package localgroup
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net"
@@ -148,21 +149,16 @@ func (n *node) logTail() string {
 	return strings.Join(lines[max(0, len(lines)-count):], "\n")
 }
 
-// answers reports whether the node replies to a command, even with an error. The user may have suspended its process,
-// and the kernel would still accept connections for it.
-func (n *node) answers() bool {
-	const timeout = time.Second
-	conn, err := net.DialTimeout("tcp", address(loopback, n.port), timeout)
-	if err != nil {
-		return false
+// probe reports whether the node replies to a command, even with an error, and whether redis-relay may use it. The user
+// may have suspended its process, and the kernel would still accept connections for it.
+func (o *options) probe(n *node) (answers, admitsRelay bool) {
+	conn, err := o.connect(n.port, time.Second)
+	if err == nil {
+		defer conn.Close()
+		_, err = conn.Do("RAFT", "RELAY", "NODES")
 	}
-	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(timeout)) // fails only if the write does too
-	if _, err := io.WriteString(conn, "PING\r\n"); err != nil {
-		return false
-	}
-	_, err = conn.Read(make([]byte, 256))
-	return err == nil
+	_, isRefusal := errors.AsType[remote.ReplyError](err)
+	return err == nil || isRefusal, err == nil
 }
 
 // connect opens a connection to the node on a port, and logs in. timeout limits each step, unless it is 0.

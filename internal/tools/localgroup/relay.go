@@ -42,7 +42,7 @@ func closeAll(listeners []net.Listener) {
 	}
 }
 
-// relayAll connects each client of the listener to the proxy port of a node, until the listener is closed.
+// relayAll connects each client of the listener to the group, until the listener is closed.
 func (g *group) relayAll(ctx context.Context, listener net.Listener) {
 	relay.Accept(listener, func(client net.Conn) {
 		local := client.LocalAddr().(*net.TCPAddr)
@@ -51,8 +51,8 @@ func (g *group) relayAll(ctx context.Context, listener net.Listener) {
 	})
 }
 
-// dialNode connects to the proxy port of a node, for a client at remote that has connected to local. It waits if no
-// node is running.
+// dialNode connects to redis-relay or to the proxy port of a node, for a client at remote that has connected to local.
+// It waits if no node is running.
 //
 // The connection runs from and to the address that the client has called. A client on another host thus never appears
 // to be on the loopback interface, which protected mode and settings such as "enable-debug-command local" trust.
@@ -65,11 +65,15 @@ func (g *group) dialNode(ctx context.Context, local *net.TCPAddr, remote netip.A
 	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: local.IP, Zone: local.Zone}}
 	for i := int(g.lastAnswered.Load()); ctx.Err() == nil; i++ {
 		index := i % len(g.nodes)
-		if !g.nodes[index].answers() {
+		answers, admitsRelay := g.probe(g.nodes[index])
+		if !answers {
 			sleep(ctx, pollInterval)
 			continue
 		}
 		g.lastAnswered.Store(int32(index))
+		if admitsRelay && local.IP.IsLoopback() {
+			return net.Dial("tcp", g.relayAddress)
+		}
 		target := net.TCPAddr{IP: local.IP, Zone: local.Zone, Port: g.nodes[index].proxyPort}
 		if conn, err := dialer.DialContext(ctx, "tcp", target.String()); err == nil {
 			return conn, nil

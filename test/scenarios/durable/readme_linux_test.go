@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"syscall"
@@ -39,6 +40,7 @@ type newcomer struct {
 	url   string // with which a client reaches the group on three machines
 	group *localGroup
 
+	counted func() string // the output of the counter so far
 	position string // of the FLUSHALL, as printed by redis-backup log
 }
 
@@ -86,6 +88,8 @@ func (n *newcomer) run(line, output string) {
 	case line == "./test/quick": // this test run
 	case strings.Contains(line, "--raft-nodes"):
 		n.runOnThreeMachines(line)
+	case args[0] == "redis-relay":
+		n.runRelay(line)
 	case line == "go run ./cmd/redis-server":
 		n.start(oracle.Ours(n.t).Path, "--bind", "127.0.0.1", "--port", strconv.Itoa(defaultPort+n.shift))
 		n.awaitServer(fmt.Sprint("127.0.0.1:", defaultPort+n.shift))
@@ -99,27 +103,51 @@ func (n *newcomer) run(line, output string) {
 		oracle.Eventually(n.t, "the console prints "+want, func() bool { return strings.Contains(printed(), want) })
 	case args[0] == "bin/redis-backup":
 		n.backup(args)
+	case args[0] == "bin/redis-cli" && slices.Contains(args, "-r"):
+		n.counted = n.start(n.program(args), args[1:]...)
+		n.awaitCounter()
 	case args[0] == "bin/redis-cli":
 		n.cli(args, output)
 	case strings.HasPrefix(line, "kill -9"):
-		leaders := n.group.awaitNumbers(n.t, "kill -9", 1)
-		if err := syscall.Kill(leaders[len(leaders)-1], syscall.SIGKILL); err != nil {
-			n.t.Fatal(err)
+		for kill := 1; kill <= 2; kill++ { // the second leader may be any other node
+			leaders := n.group.awaitNumbers(n.t, "kill -9", kill)
+			if err := syscall.Kill(leaders[len(leaders)-1], syscall.SIGKILL); err != nil {
+				n.t.Fatal(err)
+			}
+			n.awaitCounter()
+			n.group.awaitNumbers(n.t, "PID", 3+kill) // the node has been restarted
 		}
-		// A person takes longer to type than the other nodes to notice, and so is not relayed to the dead one.
-		n.group.awaitNumbers(n.t, "kill -9", len(leaders)+1)
 	default:
 		n.t.Fatalf("the test cannot run README's command %q", line)
 	}
 }
 
-// runOnThreeMachines starts the nodes a, b and c at three loopback addresses, and uses README's URL with each.
-func (n *newcomer) runOnThreeMachines(line string) {
-	hosts := map[string]string{"a": "127.0.0.2", "b": "127.0.0.3", "c": "127.0.0.4"}
+// awaitCounter waits until the counter has advanced, and checks all that it has printed.
+func (n *newcomer) awaitCounter() {
+	goal := strings.Count(n.counted(), "\n") + 3
+	oracle.Eventually(n.t, "the counter advances", func() bool { return strings.Count(n.counted(), "\n") >= goal })
+	for i, line := range strings.Split(n.counted(), "\n")[:goal] {
+		if line != strconv.Itoa(i+1) {
+			n.t.Fatalf("the counter has printed:\n%s", n.counted())
+		}
+	}
+}
+
+// hosts stand for README's three machines, and applicationHost for that of the application.
+var hosts = map[string]string{"a": "127.0.0.2", "b": "127.0.0.3", "c": "127.0.0.4"}
+
+const applicationHost = "127.0.0.5"
+
+func withHosts(line string) string {
 	for name, host := range hosts {
 		line = regexp.MustCompile(`\b`+name+`:`).ReplaceAllString(line, host+":")
 	}
-	reader := csv.NewReader(strings.NewReader(line)) // it treats quotes as a shell does
+	return line
+}
+
+// runOnThreeMachines starts the nodes a, b and c.
+func (n *newcomer) runOnThreeMachines(line string) {
+	reader := csv.NewReader(strings.NewReader(withHosts(line))) // it treats quotes as a shell does
 	reader.Comma = ' '
 	words, err := reader.Read()
 	if err != nil {
@@ -129,13 +157,17 @@ func (n *newcomer) runOnThreeMachines(line string) {
 		machine := []string{"--bind", host, "--port", strconv.Itoa(defaultPort + n.shift), "--dir", n.t.TempDir()}
 		n.start(oracle.Ours(n.t).Path, append(words[1:], machine...)...)
 	}
-	for _, host := range hosts {
-		url := strings.Replace(n.url, "@a:", "@"+host+":", 1)
-		oracle.Eventually(n.t, url+" accepts a write", func() bool {
-			reply, _ := exec.Command(oracle.Tool(n.t, "redis-cli"), "-u", url, "set", "k", "v").Output()
-			return string(reply) == "OK\n"
-		})
-	}
+}
+
+// runRelay starts the relay to those nodes, and uses README's URL.
+func (n *newcomer) runRelay(line string) {
+	args := strings.Fields(withHosts(strings.Replace(line, "127.0.0.1", applicationHost, 1)))
+	n.start(n.program(args), args[1:]...)
+	url := strings.Replace(n.url, "127.0.0.1", applicationHost, 1)
+	oracle.Eventually(n.t, url+" accepts a write", func() bool {
+		reply, _ := exec.Command(oracle.Tool(n.t, "redis-cli"), "-u", url, "set", "k", "v").Output()
+		return string(reply) == "OK\n"
+	})
 }
 
 // backup runs a subcommand of redis-backup, and waits for its effect.
