@@ -96,7 +96,7 @@ var roff = strings.NewReplacer(`\`, `\e`, "-", `\-`, "'", `\(aq`, "`", `\(ga`).R
 // it completes the options, and the commands of redis-cli.
 func completion(program string) []byte {
 	switch program {
-	case "redis-backup", "redis-console", "redis-migrate", "redis-pod":
+	case "redis-backup", "redis-console", "redis-migrate", "redis-pod", "redis-relay":
 		return fmt.Appendf(nil, "source <(%s completion bash)\n", program)
 	}
 	var commands []string

@@ -135,18 +135,16 @@ func checkSameImage(t *testing.T, a, b string) {
 	}
 }
 
-// checkPublishedPorts checks that the host can write through every node, and that other machines cannot.
+// checkPublishedPorts checks that the host can write through the relay, and that other machines cannot.
 func (p *project) checkPublishedPorts() {
 	t := p.t
-	for _, port := range []string{"6379", "6380", "6381"} {
-		conn, err := net.Dial("tcp", "localhost:"+port)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if reply := oracle.NewClient(conn).Must(t, "SET", "greeting", "hello"); string(reply.Text) != "OK" {
-			t.Errorf("SET on port %s: %s", port, reply)
-		}
-		conn.Close()
+	conn, err := net.Dial("tcp", "localhost:6379")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer conn.Close()
+	if reply := oracle.NewClient(conn).Must(t, "SET", "greeting", "hello"); string(reply.Text) != "OK" {
+		t.Errorf("SET: %s", reply)
 	}
 	for _, service := range strings.Fields(p.compose("config", "--services")) {
 		ports := docker(t, "port", p.container(service))
@@ -203,7 +201,7 @@ func (p *project) leader() (service string) {
 	return service
 }
 
-// A writer is a container that keeps adding numbers to a set, through the name that all nodes share. It prints each
+// A writer is a container that keeps adding numbers to a set, through the relay. It prints each
 // number that was acknowledged.
 type writer struct {
 	t         *testing.T

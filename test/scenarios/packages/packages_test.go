@@ -90,6 +90,9 @@ func TestServices(t *testing.T) {
 	m.run(t, `systemctl start redis-console
 		timeout 60 bash -c 'until : </dev/tcp/127.0.0.1/8001; do sleep 0.1; done'`)
 	m.wantOutput(t, "", "systemctl show --value -p ReadWritePaths redis-console")
+	m.run(t, `printf 'NODES=127.0.0.1:6379\nLISTEN=/run/redis-relay/socket\n' >>/etc/default/redis-relay
+		systemctl start redis-relay
+		timeout 60 sh -c 'until [ -S /run/redis-relay/socket ]; do sleep 0.1; done'`)
 	m.run(t, "logrotate --force /etc/logrotate.conf")
 	m.wantOutput(t, "", "systemctl list-units --failed --plain --no-legend 'redis*'")
 	m.wantOutput(t, "", `cd /lib/systemd/system
