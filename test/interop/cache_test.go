@@ -69,16 +69,16 @@ func TestQueuesBesideCache(t *testing.T) {
 	t.Run("failovers", func(t *testing.T) {
 		const failovers = 50
 		g := grouptest.Start(t, grouptest.Options{
-			Args: withCache, ClientPorts: true, ElectionTimeout: grouptest.SteadyTimeout,
+			Args: withCache, Password: groupPassword, ElectionTimeout: grouptest.SteadyTimeout,
 		})
-		app := startApplication(t, dir, "redis://"+startBalancer(t, g.Nodes).address+"/0")
+		app := startApplication(t, dir, startRelay(t, g)+"/0")
 		for range failovers {
 			leader := g.AwaitHealthy(t)
 			if err := app.flood(leader.Client(t), fullFloods*sharedMemory/failovers); err != nil {
 				t.Fatal(err)
 			}
 			app.submit()
-			g.Transfer(t, g.Others(leader)[0]) // Sidekiq itself loses jobs in a crash
+			g.Transfer(t, g.Others(leader)[0])
 		}
 		if err := app.finish(); err != nil {
 			t.Error(err)
@@ -112,11 +112,11 @@ func startApplication(t *testing.T, dir, url string) *application {
 		return startProgram(t, name, cmd), input
 	}
 	node := oracletest.Program(t, "node")
-	for name, q := range map[string]queue{
+	for name, q := range map[string]struct{ produce, work []string }{
 		"BullMQ": {produce: []string{node, "run_bullmq.js", "produce"}, work: []string{node, "run_bullmq.js", "work"}},
 		"Sidekiq": {
-			produce: []string{oracletest.Program(t, "ruby"), "run_sidekiq.rb"},
-			work:    []string{oracletest.Program(t, "sidekiq"), "-r", "./run_sidekiq.rb", "-c", "2"},
+			produce: []string{framework(t, "ruby"), "run_sidekiq.rb"},
+			work:    []string{framework(t, "sidekiq"), "-r", "./run_sidekiq.rb", "-c", "2"},
 		},
 	} {
 		producer, input := start(name+"'s producer", q.produce...)

@@ -5,7 +5,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"vermilion/internal/testutil/oracletest"
@@ -23,12 +22,11 @@ func port(t *testing.T, s *oracle.Server) string {
 
 // python returns the interpreter that has Debian's python3-redis and the given modules. It may not be the first in
 // PATH.
-func python(t *testing.T, modules ...string) string {
+func python(t *testing.T) string {
 	t.Helper()
 	const path = "/usr/bin/python3"
-	list := strings.Join(append(modules, "redis"), ", ")
-	if err := exec.Command(path, "-c", "import "+list).Run(); err != nil {
-		oracletest.Missing(t, "%s with Debian's modules %s is not installed", path, list)
+	if err := exec.Command(path, "-c", "import redis").Run(); err != nil {
+		oracletest.Missing(t, "%s with Debian's module redis is not installed", path)
 	}
 	return path
 }

@@ -9,9 +9,8 @@
 //
 // Other tests run the clients in Sentinel mode through the failovers of a Raft group.
 //
-// TestFrameworkGuide takes the settings for job queues and web sessions from docs/guides/frameworks.md, and checks what
-// that page promises in a failover. The moments at which a job can be lost are too short to hit by chance, so a load
-// balancer stops a worker's traffic at a chosen command until the leader has changed.
+// TestFrameworkGuide runs the job queues and web sessions of docs/guides/frameworks.md through redis-relay, while nodes
+// fail. test/install-frameworks installs those in Python and Ruby.
 //
 // LangChain, LangGraph and redis-om exercise search. Their programs are in a separate directory, frameworks/, because
 // they require an older node-redis.

@@ -74,4 +74,4 @@ func (s *server) build(j *job) error {
 func (s *server) buildSetting() string { return "VERMILION_BUILD=" + strings.Join(s.flags, " ") }
 
 // install installs the tools and reference servers that the tests need.
-var install = commands("test/install-tools", "test/install-servers", "test/install-helm")
+var install = commands("test/install-tools", "test/install-servers", "test/install-frameworks", "test/install-helm")

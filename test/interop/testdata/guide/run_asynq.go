@@ -12,22 +12,21 @@ import (
 )
 
 func main() {
-	client, server, err := connect()
+	redis, err := asynq.ParseRedisURI(os.Getenv("REDIS_URL"))
 	if err != nil {
 		log.Fatal(err)
 	}
 	if os.Args[1] == "work" {
+		server := asynq.NewServer(redis, asynq.Config{})
 		log.Fatal(server.Run(asynq.HandlerFunc(func(_ context.Context, task *asynq.Task) error {
 			fmt.Println(string(task.Payload()))
 			return nil
 		})))
 	}
+	client := asynq.NewClient(redis)
 	for names := bufio.NewScanner(os.Stdin); names.Scan(); {
-		for {
-			if _, err := client.Enqueue(asynq.NewTask("print", names.Bytes())); err == nil {
-				break
-			}
+		if _, err := client.Enqueue(asynq.NewTask("print", names.Bytes())); err != nil {
+			log.Fatal(err)
 		}
-		fmt.Println(names.Text())
 	}
 }

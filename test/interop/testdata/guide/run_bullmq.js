@@ -6,9 +6,8 @@ if (process.argv[2] === 'work') {
   startWorker('jobs', async (job) => console.log(job.data.name));
 } else {
   const queue = openQueue('jobs');
-  const submit = (name) => queue.add('print', { name }).catch(() => submit(name));
   for await (const name of createInterface({ input: process.stdin })) {
-    await submit(name);
+    await queue.add('print', { name });
     console.log(name);
   }
 }

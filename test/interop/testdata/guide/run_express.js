@@ -1,5 +1,4 @@
-// Makes a request for each line of input, which must find what the previous one stored in the session. A request that
-// fails is repeated.
+// Makes a request for each line of input, which must find what the previous one stored in the session.
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
@@ -18,25 +17,10 @@ await once(server, 'listening');
 let cookie = '';
 let previous = '';
 
-// request returns the body of the response, or undefined if the request has failed.
-async function request(name) {
-  try {
-    const response = await fetch(`http://127.0.0.1:${server.address().port}/${name}`, { headers: { cookie } });
-    cookie ||= response.headers.get('set-cookie').split(';')[0];
-    return response.ok ? await response.text() : undefined;
-  } catch (error) {
-    console.error(error); // Express closes the connection after an error that comes too late for the response
-  }
-}
-
 for await (const name of createInterface({ input: process.stdin })) {
-  const expected = [previous];
-  let found = await request(name);
-  while (found === undefined) {
-    expected.push(name); // the failed request may have stored it
-    found = await request(name);
-  }
-  assert(expected.includes(found), `found "${found}" after "${previous}"`);
+  const response = await fetch(`http://127.0.0.1:${server.address().port}/${name}`, { headers: { cookie } });
+  cookie ||= response.headers.get('set-cookie').split(';')[0];
+  assert.equal(await response.text(), previous);
   previous = name;
   console.log(name);
 }

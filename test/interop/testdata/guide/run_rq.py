@@ -4,11 +4,10 @@ import sys
 from jobs import queue
 
 
-def show(name):
+def show(name: str) -> None:
     print(name, flush=True)
 
 
 if __name__ == "__main__":
     for name in map(str.strip, sys.stdin):
-        queue.enqueue("run_rq.show", name, job_id=name)  # the reply to BLPOP has only the ID
-        show(name)
+        queue.enqueue("run_rq.show", name)
