@@ -1,45 +1,48 @@
 package localgroup
 
 import (
-	"context"
-	"io"
-	"net"
-	"os"
-	"strings"
+	"log/slog"
+	"time"
 
 	"vermilion/internal/base/network"
-	"vermilion/internal/tools/cmdline"
-	redisrelay "vermilion/internal/tools/relay"
+	"vermilion/internal/base/preauth"
+	"vermilion/internal/base/process"
+	"vermilion/internal/net/netpoll"
+	"vermilion/internal/proxy"
+	"vermilion/internal/tools/leaderfinder"
+	"vermilion/internal/tools/remote"
 )
 
-// startRelay runs redis-relay in this process until ctx is canceled, and sets g.relayAddress.
-func (g *group) startRelay(ctx context.Context) error {
-	listener, err := net.Listen("tcp", address(loopback, 0))
-	if err != nil {
-		return err
-	}
-	g.relayAddress = listener.Addr().String()
-	machine := cmdline.OS(io.Discard, io.Discard) // announceLeaders tells the user what happens
-	machine.Network = withListener{network.OS, listener}
-	machine.Notify = func(stop chan<- os.Signal, _ ...os.Signal) {
-		context.AfterFunc(ctx, func() { stop <- os.Interrupt })
-	}
-	var nodes []string
+// startRelay runs the relay of redis-relay in this process, and sets g.relayAddress.
+func (g *group) startRelay() (stop func(), err error) {
+	nodes := new(remote.Server)
+	nodes.User, nodes.Password = g.credentials()
 	for _, n := range g.nodes {
-		nodes = append(nodes, address(loopback, n.port))
+		nodes.Hosts = append(nodes.Hosts, address(loopback, n.port))
 	}
-	user, password := g.credentials()
-	go redisrelay.Execute([]string{"--user=" + user, "--password=" + password, strings.Join(nodes, ",")}, machine)
-	return nil
-}
-
-// withListener is a network on which any address leads to a listener that is already open.
-type withListener struct {
-	network.Network
-	listener net.Listener
-}
-
-// Listen implements network.Network.
-func (w withListener) Listen(net.ListenConfig, string, string) (net.Listener, error) {
-	return w.listener, nil
+	finder := leaderfinder.New(nodes, network.OS, slog.New(slog.DiscardHandler)) // see announceLeaders
+	var newcomers preauth.Budget
+	admit := func(info *netpoll.Info) (ok bool, reply []byte) {
+		info.Ticket = newcomers.Add(preauth.Conn{Addr: info.Remote.Addr(), Class: preauth.Client})
+		return info.Ticket != nil, nil
+	}
+	relay, err := proxy.New(proxy.Config{
+		Loops: 1, Options: netpoll.Options{Net: network.OS, Accept: admit},
+		ElectionTimeout: time.Second, MaxMemory: process.MemoryLimit() / 4,
+		Dial: finder.DialLink, Search: finder.Search, Logf: g.out.Printf,
+	})
+	if err != nil {
+		return nil, err
+	}
+	listener, err := relay.Poll.Listen("tcp", address(loopback, 0))
+	if err != nil {
+		relay.Close()
+		return nil, err
+	}
+	g.relayAddress = listener.Addr()
+	stopFinder := finder.Start(relay.SetLeader)
+	return func() {
+		stopFinder()
+		relay.Close()
+	}, nil
 }

@@ -111,9 +111,11 @@ func runGroup(ctx context.Context, o *options, dir string, out *log.Logger) erro
 		out.Printf("Continuing the group in %s on other ports. Its directories keep their names.", dir)
 	}
 	return superviseAll(ctx, []*group{g}, func(ctx context.Context) error {
-		if err := g.startRelay(ctx); err != nil {
+		stopRelay, err := g.startRelay()
+		if err != nil {
 			return err
 		}
+		defer stopRelay()
 		for _, listener := range listeners {
 			go g.relayAll(ctx, listener)
 		}

@@ -106,7 +106,7 @@ func (p *program) obstacle() string {
 	switch {
 	case p.isDraining.Load():
 		return "the relay is stopping"
-	case p.finder.currentLeader() == "":
+	case p.finder.Leader() == "":
 		return "the relay knows no leader"
 	}
 	return ""

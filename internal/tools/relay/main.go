@@ -25,6 +25,7 @@ import (
 	"vermilion/internal/net/netpoll"
 	"vermilion/internal/proxy"
 	"vermilion/internal/tools/cmdline"
+	"vermilion/internal/tools/leaderfinder"
 	"vermilion/internal/tools/remote"
 )
 
@@ -55,7 +56,7 @@ type program struct {
 	log     *slog.Logger
 
 	relay  *proxy.Relay
-	finder *finder
+	finder *leaderfinder.Finder
 
 	preauth    preauth.Budget
 	clients    atomic.Int64 // including those in a TLS handshake
@@ -145,7 +146,7 @@ func (p *program) run(nodes *remote.Server) error {
 	if isReal { // a busy loop keeps its processor while it waits
 		runtime.GOMAXPROCS(max(runtime.GOMAXPROCS(0), p.threads+2))
 	}
-	p.finder = newFinder(nodes, p.machine.Network, p.log)
+	p.finder = leaderfinder.New(nodes, p.machine.Network, p.log)
 	p.relay, err = proxy.New(proxy.Config{
 		Loops: p.threads, ElectionTimeout: time.Second, MaxMemory: maxMemory,
 		Options: netpoll.Options{
@@ -153,14 +154,14 @@ func (p *program) run(nodes *remote.Server) error {
 			Accept: p.admit, Congested: p.preauth.IsCongested,
 			AcceptFailed: func(_ *netpoll.Listener, err error) { p.log.Warn("Can't accept a client", "error", err) },
 		},
-		Dial: p.finder.dialLink, Search: p.finder.search,
+		Dial: p.finder.DialLink, Search: p.finder.Search,
 		Logf: func(format string, args ...any) { p.log.Warn(fmt.Sprintf(format, args...)) },
 	})
 	if err != nil {
 		return err
 	}
 	defer p.relay.Close()
-	defer p.finder.start(p.relay.SetLeader)()
+	defer p.finder.Start(p.relay.SetLeader)()
 	stopServing, err := p.serveHTTP()
 	if err != nil {
 		return err

@@ -1,4 +1,5 @@
-package relay
+// Package leaderfinder finds the leader of a Raft group, and opens links to it, for a relay outside the group.
+package leaderfinder
 
 import (
 	"context"
@@ -17,7 +18,7 @@ import (
 )
 
 const (
-	// Each node is asked every idleInterval, and every searchInterval for searchPeriod after a call of finder.search.
+	// Each node is asked every idleInterval, and every searchInterval for searchPeriod after a call of Finder.Search.
 	idleInterval   = time.Second
 	searchInterval = 10 * time.Millisecond
 	searchPeriod   = 100 * time.Millisecond
@@ -29,9 +30,9 @@ const (
 	maxNodes = 64
 )
 
-// A finder knows the nodes of the group, and which of them leads. It has a connection to each, so that a silent one
+// A Finder knows the nodes of the group, and which of them leads. It has a connection to each, so that a silent one
 // delays nothing.
-type finder struct {
+type Finder struct {
 	server  *remote.Server // its Hosts are never forgotten, because they may be the only names that work from here
 	network network.Network
 	log     *slog.Logger
@@ -46,7 +47,7 @@ type finder struct {
 	leader string
 }
 
-// node is what the finder knows of an address.
+// node is what the Finder knows of an address.
 type node struct {
 	term    int64  // in which it leads, or 0
 	problem string // the last one that has been logged
@@ -61,12 +62,13 @@ type answer struct {
 	nodes []string
 }
 
-func newFinder(server *remote.Server, network network.Network, log *slog.Logger) *finder {
-	return &finder{server: server, network: network, log: log, nodes: map[string]*node{}}
+// New returns a Finder that begins with the hosts of server, and logs in as its user.
+func New(server *remote.Server, network network.Network, log *slog.Logger) *Finder {
+	return &Finder{server: server, network: network, log: log, nodes: map[string]*node{}}
 }
 
-// start begins to ask the nodes, and calls setLeader for each change.
-func (f *finder) start(setLeader func(address string)) (stop func()) {
+// Start begins to ask the nodes, and calls setLeader for each change.
+func (f *Finder) Start(setLeader func(address string)) (stop func()) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	ctx, cancel := context.WithCancel(context.Background())
@@ -79,7 +81,7 @@ func (f *finder) start(setLeader func(address string)) (stop func()) {
 }
 
 // add starts to watch addresses. The caller must hold mu.
-func (f *finder) add(addresses []string) {
+func (f *Finder) add(addresses []string) {
 	for _, address := range addresses {
 		if f.nodes[address] == nil && len(f.nodes) < maxNodes {
 			ctx, cancel := context.WithCancel(f.ctx)
@@ -90,8 +92,8 @@ func (f *finder) add(addresses []string) {
 	}
 }
 
-// search implements proxy.Config.Search.
-func (f *finder) search() {
+// Search implements proxy.Config.Search.
+func (f *Finder) Search() {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for _, n := range f.nodes {
@@ -102,14 +104,15 @@ func (f *finder) search() {
 	}
 }
 
-func (f *finder) currentLeader() string {
+// Leader returns the address of the leader, or "".
+func (f *Finder) Leader() string {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return f.leader
 }
 
 // watch asks a node again and again, until ctx is canceled.
-func (f *finder) watch(ctx context.Context, address string, n *node) {
+func (f *Finder) watch(ctx context.Context, address string, n *node) {
 	for {
 		err := f.poll(ctx, address, n)
 		if ctx.Err() != nil {
@@ -150,7 +153,7 @@ func (n *node) pause(ctx context.Context, short, long time.Duration, searchEnd *
 }
 
 // poll asks a node on one connection, until that fails.
-func (f *finder) poll(ctx context.Context, address string, n *node) error {
+func (f *Finder) poll(ctx context.Context, address string, n *node) error {
 	conn, keep, err := f.dial(ctx, address)
 	if err != nil {
 		return err
@@ -194,7 +197,7 @@ func textsOf(array resp.Value) (texts []string) {
 }
 
 // learn takes in the answer of a node. Only the leader's list of nodes is complete enough to forget others.
-func (f *finder) learn(n *node, a answer) error {
+func (f *Finder) learn(n *node, a answer) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if f.group == "" {
@@ -219,7 +222,7 @@ func (f *finder) learn(n *node, a answer) error {
 }
 
 // chooseLeader chooses the node that leads in the highest term. It may have several addresses. The caller must hold mu.
-func (f *finder) chooseLeader() {
+func (f *Finder) chooseLeader() {
 	leader, term := "", int64(0)
 	for address, n := range f.nodes {
 		if n.term > term || (n.term == term && term != 0 && address == f.leader) {
@@ -237,7 +240,7 @@ func (f *finder) chooseLeader() {
 }
 
 // dial connects to a node and logs in. The connection is closed when ctx is canceled, unless keep has returned true.
-func (f *finder) dial(ctx context.Context, address string) (conn *remote.Conn, keep func() bool, err error) {
+func (f *Finder) dial(ctx context.Context, address string) (conn *remote.Conn, keep func() bool, err error) {
 	server := *f.server
 	server.DialTCP = func(host string) (net.Conn, error) {
 		socket, err := f.network.Dial(ctx, net.Dialer{Timeout: answerTimeout}, host)
@@ -262,8 +265,8 @@ func (f *finder) dial(ctx context.Context, address string) (conn *remote.Conn, k
 	return conn, keep, nil
 }
 
-// dialLink implements proxy.Config.Dial.
-func (f *finder) dialLink(ctx context.Context, leader string) (net.Conn, error) {
+// DialLink implements proxy.Config.Dial.
+func (f *Finder) DialLink(ctx context.Context, leader string) (net.Conn, error) {
 	conn, keep, err := f.dial(ctx, leader)
 	if err != nil {
 		return nil, err
