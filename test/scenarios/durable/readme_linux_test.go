@@ -40,8 +40,8 @@ type newcomer struct {
 	url   string // with which a client reaches the group on three machines
 	group *localGroup
 
-	counted func() string // the output of the counter so far
-	position string // of the FLUSHALL, as printed by redis-backup log
+	counted  func() string // the output of the counter so far
+	position string        // of the FLUSHALL, as printed by redis-backup log
 }
 
 // TestReadme runs the examples of README.md in the order in which they are printed.
