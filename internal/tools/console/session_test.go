@@ -20,7 +20,7 @@ func TestSilentConnection(t *testing.T) {
 	}
 	defer l.Close()
 	go func() {
-		for n := 4; ; n = 100 { // PING, HELLO, RAFT STATUS and the first command
+		for n := 5; ; n = 100 { // PING, HELLO, SELECT, RAFT STATUS and the first command
 			c, err := l.Accept()
 			if err != nil {
 				return
