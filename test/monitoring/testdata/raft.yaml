@@ -193,6 +193,8 @@ tests:
       - {series: 'vermilion_raft_round_trip_usec_count{job="sites",instance="d",peer="x"}', values: 0+240x20}
     alert_rule_test:
       - {alertname: VermilionRaftSlowDisk, eval_time: 9m, exp_alerts: []}
+      - {alertname: VermilionRaftSlowFollower, eval_time: 9m, exp_alerts: []}
+      - {alertname: VermilionRaftSlowCommits, eval_time: 9m, exp_alerts: []}
       - alertname: VermilionRaftSlowDisk
         eval_time: 15m
         exp_alerts:

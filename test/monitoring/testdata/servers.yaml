@@ -414,6 +414,7 @@ tests:
       - {series: 'vermilion_repl_write_hold{job="shop",instance="b",reason="none"}', values: 1x3}
       - {series: 'vermilion_repl_write_hold{job="feeds",instance="c",reason="stall"}', values: _ 1 stale}
     alert_rule_test:
+      - {alertname: VermilionWritesHeld, eval_time: 1m, exp_alerts: []}
       - alertname: VermilionWritesHeld
         eval_time: 2m
         exp_alerts:
