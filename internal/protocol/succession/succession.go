@@ -109,7 +109,7 @@ func (w *Watch) Stalled(now, length time.Duration) {
 	w.stalled, w.asleep, w.awake = true, now-length, now
 }
 
-// Current removes the Sentinels that had left long before the latest one fell silent. Nobody tells a master that a
+// Current removes the Sentinels that had left long before the latest one fell silent. A master is not told that a
 // Sentinel has been replaced, but a partition cuts off all its peers at about the same time.
 func (w *Watch) Current(now time.Duration, sentinels []Peer) []Peer {
 	var latest time.Duration
