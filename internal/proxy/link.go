@@ -93,7 +93,7 @@ func (k *link) data(in []byte) (consumed int) {
 }
 
 func (k *link) receive(m relay.Message) (err error) {
-	isReceipt := m.Kind == relay.KindReceipt || m.Kind == relay.KindDoubt
+	isReceipt := m.Kind == relay.KindReceipt || m.Kind == relay.KindUnknownReply
 	switch {
 	case m.Kind == relay.KindPing:
 		k.answerPing()

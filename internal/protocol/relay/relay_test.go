@@ -65,8 +65,8 @@ func TestSessionsThatCannotBeResumed(t *testing.T) {
 		{nil, 101, errUnknown},
 		{receipt(2, 0, "AB"), math.MaxInt64, nil},
 		{receipt(2, 1, "B"), 100, errNoReply},
-		{AppendNumbers(nil, KindDoubt, 1, 1), 100, errNoReply},
-		{append(AppendNumbers(nil, KindDoubt, 1, 1), receipt(2, 0, "AB")...), 100, nil},
+		{AppendNumbers(nil, KindUnknownReply, 1, 1), 100, errNoReply},
+		{append(AppendNumbers(nil, KindUnknownReply, 1, 1), receipt(2, 0, "AB")...), 100, nil},
 		{(&Frame{Answered: 2, Flags: Subscribed, Messages: 150}).Append(nil, 1), 151, errUnknown},
 		{(&Frame{Answered: 2, Flags: Unframed}).Append(nil, 1), 100, errUnframed},
 	} {

@@ -132,7 +132,7 @@ func (s *Session) Receive(m Message) (output []byte, err error) {
 	case KindClose:
 	case KindCredit:
 		return nil, m.Numbers(&s.credit)
-	case KindDoubt:
+	case KindUnknownReply:
 		err = m.Numbers(&number)
 		s.doubtful = max(s.doubtful, number)
 		return nil, err

@@ -9,23 +9,23 @@ import (
 // Version is the version of the protocol. Both ends of a link must have the same.
 const Version = 1
 
-// Kind is the kind of a Message. The numbers of KindReceipt, KindDoubt and KindLink are stored in the log.
+// Kind is the kind of a Message. The numbers of KindReceipt, KindUnknownReply and KindLink are stored in the log.
 type Kind byte
 
 // The messages of the leader.
 const (
-	KindReceipt  Kind = iota + 1 // a Receipt of the previous link, for a session with its ID on that link
-	KindDoubt                    // like KindReceipt, for a command whose reply is unknown; the position after it
-	KindLink                     // only in the log; the field Session is the link of the receipts that follow
-	KindWelcome                  // a Welcome
-	KindOutput                   // bytes for the client, which the next KindFrame or KindPush completes
-	KindFrame                    // a Frame
-	KindPush                     // the output is not a reply; the log position of the last message in it, or 0
-	KindCredit                   // the position up to which the relay may send input
-	KindClose                    // the session has ended
-	KindPing                     // asks for KindPong
-	KindProgress                 // a Progress
-	KindGoodbye                  // the node ends the link because it no longer leads
+	KindReceipt      Kind = iota + 1 // a Receipt of the previous link, for a session with its ID on that link
+	KindUnknownReply                 // like KindReceipt, for a command whose reply is unknown; the position after it
+	KindLink                         // only in the log; the field Session is the link of the receipts that follow
+	KindWelcome                      // a Welcome
+	KindOutput                       // bytes for the client, which the next KindFrame or KindPush completes
+	KindFrame                        // a Frame
+	KindPush                         // the output is not a reply; the log position of the last message in it, or 0
+	KindCredit                       // the position up to which the relay may send input
+	KindClose                        // the session has ended
+	KindPing                         // asks for KindPong
+	KindProgress                     // a Progress
+	KindGoodbye                      // the node ends the link because it no longer leads
 )
 
 // The messages of the relay.

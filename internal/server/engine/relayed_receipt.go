@@ -122,11 +122,11 @@ type receiptWriter struct {
 	blocked *Blocked     // the command that is being served
 
 	// The hooks, as values that need no allocation.
-	doubt, running, served func(*keyspace.Record)
+	unknown, running, served func(*keyspace.Record)
 }
 
 func (w *receiptWriter) init(l *Loop) {
-	w.loop, w.doubt, w.running, w.served = l, w.logDoubt, w.logRunning, w.logServed
+	w.loop, w.unknown, w.running, w.served = l, w.logUnknownReply, w.logRunning, w.logServed
 }
 
 // runRelayed is runAndPropagate for a relayed session.
@@ -145,7 +145,7 @@ func (l *Loop) runRelayed(s *Session, c *command.Ctx, row *cmdtable.Row) {
 
 // handleRelayed is Handle for a relayed session. The reply is unknown for any unit that ends meanwhile.
 func (l *Loop) handleRelayed(s *Session, c *command.Ctx, row *cmdtable.Row) {
-	l.receipts.session, l.Worker.OnUnit = s, l.receipts.doubt
+	l.receipts.session, l.Worker.OnUnit = s, l.receipts.unknown
 	l.Handle(s, c, row)
 	l.receipts.session, l.Worker.OnUnit = nil, nil
 }
@@ -159,9 +159,9 @@ func beginReceipt(record *keyspace.Record, channel RelayChannel) bool {
 	return link != 0
 }
 
-func (w *receiptWriter) logDoubt(record *keyspace.Record) {
+func (w *receiptWriter) logUnknownReply(record *keyspace.Record) {
 	if r := w.session.relayed; beginReceipt(record, r.channel) {
-		record.Receipts = relay.AppendNumbers(record.Receipts, relay.KindDoubt, r.id, r.end)
+		record.Receipts = relay.AppendNumbers(record.Receipts, relay.KindUnknownReply, r.id, r.end)
 	}
 }
 
@@ -170,7 +170,7 @@ func (w *receiptWriter) logRunning(record *keyspace.Record) {
 	s, c := w.session, w.ctx
 	l, r := s.Loop, s.relayed
 	if l.Deferred != nil || s.Blocked != nil || c.SeparateLast || r.resubscribed || r.acked < r.mustAck {
-		w.logDoubt(record)
+		w.logUnknownReply(record)
 		return
 	}
 	if !beginReceipt(record, r.channel) {

@@ -29,7 +29,7 @@ type channel struct {
 	next           int
 	inFrame        bool  // bytes for the client have been passed since the last message
 	output, passed int64 // the bytes for the client that have been sent, and relay.Ack.Passed
-	awaitsRoom     bool
+	awaitsCapacity bool
 	awaitsAck      bool
 
 	// position is the session's relay.Progress. It becomes candidate when taken has reached target.
@@ -171,7 +171,7 @@ func (ch *channel) Send(p []byte) (n int) {
 	}
 	l.conn.End(out)
 	if n < len(p) && !ch.awaitsAck {
-		l.awaitRoom(ch)
+		l.awaitCapacity(ch)
 	}
 	if l.phase == ending && ch.next == len(ch.messages) && ch.client.Session.Blocked == nil { // it has its result
 		ch.conn.Close(errLinkClosed)

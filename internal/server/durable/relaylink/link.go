@@ -188,12 +188,12 @@ func (l *link) receive(m relay.Message) error {
 	return nil
 }
 
-// awaitRoom makes a session offer its output again when the link has sent its own.
-func (l *link) awaitRoom(ch *channel) {
-	if ch.awaitsRoom {
+// awaitCapacity makes a session offer its output again when the link has sent its own.
+func (l *link) awaitCapacity(ch *channel) {
+	if ch.awaitsCapacity {
 		return
 	}
-	ch.awaitsRoom, l.waiting = true, append(l.waiting, ch)
+	ch.awaitsCapacity, l.waiting = true, append(l.waiting, ch)
 	if len(l.waiting) > 1 {
 		return
 	}
@@ -201,7 +201,7 @@ func (l *link) awaitRoom(ch *channel) {
 		inTurn := append(l.waiting[1:], l.waiting[0]) // the first one may take all the room
 		l.waiting = nil
 		for _, ch := range inTurn {
-			ch.awaitsRoom = false
+			ch.awaitsCapacity = false
 			ch.conn.Flush()
 		}
 	})
