@@ -102,8 +102,10 @@ func TestDirectoryInAnotherFormat(t *testing.T) {
 			if _, err := g.Launch(); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: got %v, want a failed start", identity, err)
 			}
-			text, files := host.ReadFile("raft/node.json"), host.Glob("raft/*")
-			if strings.Join(files, " ") != "raft/lock raft/node.json" || text != identity {
+			// Only a start that tries a conversion creates the lock file.
+			files := slices.DeleteFunc(host.Glob("raft/*"), func(name string) bool { return name == "raft/lock" })
+			text := host.ReadFile("raft/node.json")
+			if !slices.Equal(files, []string{"raft/node.json"}) || text != identity {
 				t.Errorf("%s has become %s, among %v", identity, text, files)
 			}
 		}
