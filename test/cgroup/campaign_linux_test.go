@@ -3,11 +3,13 @@ package cgroup
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"flag"
 	"fmt"
 	"hash/crc32"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,15 +40,18 @@ func TestCampaign(t *testing.T) {
 			c := s.Client(t)
 			c.Must(t, "FT.CREATE", "docs", "PREFIX", "1", "doc:", "SCHEMA", "body", "TEXT")
 			c.Must(t, "XGROUP", "CREATE", stream, "workers", "$", "MKSTREAM")
-			actors := runActors(t, s, replica, policy != "noeviction")
+			unseen := []string{"tier_spills", "tier_cold_hits", "compressed_values", "rdb_saves", "sync_full"}
+			actors := runActors(t, s, replica, policy != "noeviction", func(info string) {
+				unseen = slices.DeleteFunc(unseen, func(field string) bool {
+					return strings.Contains(info, "\n"+field+":") && !strings.Contains(info, "\n"+field+":0\r")
+				})
+			})
 
 			c = s.Client(t)
 			peak, _ := s.PeakRSS() // a server that was killed has failed the test already
 			t.Logf("%d of %d MiB were resident", peak/mib, capacity/mib)
-			for _, field := range []string{"tier_spills", "tier_cold_hits", "compressed_values", "rdb_saves", "sync_full"} {
-				if c.InfoInt(t, field) == 0 {
-					t.Errorf("%s is 0", field)
-				}
+			if len(unseen) > 0 {
+				t.Errorf("%v stayed at 0", unseen)
 			}
 			for _, a := range actors {
 				t.Logf("%s: %d replies, %d refusals, %d disconnections, %d keys",
@@ -65,7 +70,8 @@ func TestCampaign(t *testing.T) {
 
 const stream = "__expired__:timer:"
 
-func runActors(t *testing.T, s, replica *oracle.Server, evicts bool) (actors []*actor) {
+// runActors runs the campaign, and passes the server's INFO to observe now and then.
+func runActors(t *testing.T, s, replica *oracle.Server, evicts bool, observe func(info string)) (actors []*actor) {
 	ctx, cancel := context.WithTimeout(t.Context(), *lasts)
 	defer cancel()
 	seed := campaign.Seed(t)
@@ -117,6 +123,11 @@ func runActors(t *testing.T, s, replica *oracle.Server, evicts bool) (actors []*
 		a.stall(ctx)
 	})
 	start("publisher", 50*time.Millisecond, func(a *actor) { a.do("PUBLISH", "news", value("news", 0, 200<<10)) })
+	start("monitor", 2*time.Second, func(a *actor) {
+		if reply, ok := a.do("INFO", "everything"); ok {
+			observe(string(reply.Text))
+		}
+	})
 	start("snapshot", time.Minute, func(a *actor) { a.do("BGSAVE", "SCHEDULE") })
 	start("replica", time.Minute, func(a *actor) {
 		a.sleep(ctx, 20*time.Second)
@@ -177,6 +188,9 @@ func (a *actor) send(argv ...string) (ok bool) {
 }
 
 func (a *actor) survives(err error) bool {
+	if errors.Is(err, os.ErrDeadlineExceeded) {
+		a.t.Errorf("%s: the server hangs: %v", a.name, err)
+	}
 	if err != nil {
 		a.disconnections++
 		a.disconnect()

@@ -48,7 +48,7 @@ func TestWithoutMaxmemory(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			g := newGroup(t, capacity)
-			s := g.start(t, "--maxmemory-policy", "allkeys-lru", "--save", "3600 1")
+			s := g.start(t, "--save", "3600 1")
 			c := s.Client(t)
 			c.Must(t, "FT.CREATE", "index", "SCHEMA", "body", "TEXT")
 			written := fill(t, c, command)
@@ -63,6 +63,18 @@ func TestWithoutMaxmemory(t *testing.T) {
 			g.setLimit(t, 2*capacity)
 			c.AwaitAccepted(t, "OOM", command("more")...)
 		})
+	}
+}
+
+func TestCacheWithoutMaxmemory(t *testing.T) {
+	const capacity, valueSize = 200 * mib, 10_000
+	c := newGroup(t, capacity).start(t, "--maxmemory-policy", "allkeys-lru").Client(t)
+	value := strings.Repeat("x", valueSize)
+	for i := range 3 * capacity / valueSize {
+		c.Must(t, "SET", strconv.Itoa(i), value)
+	}
+	if used := c.InfoInt(t, "used_memory"); used < capacity/2 {
+		t.Errorf("the cache holds only %d MiB", used/mib)
 	}
 }
 
