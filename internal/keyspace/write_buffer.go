@@ -221,7 +221,8 @@ func (w *Worker) commitLocked(caller *Worker) (offset int64) {
 	if cap(r.Text) > maxRetainedUnitBytes {
 		r.Text, r.Commands, r.Borrowed = nil, nil, nil
 	}
-	if r.Receipts = r.Receipts[:0]; cap(r.Receipts) > maxRetainedUnitBytes {
+	r.Receipts = r.Receipts[:0]
+	if cap(r.Receipts) > maxRetainedUnitBytes {
 		r.Receipts = nil
 	}
 	for _, bucket := range b.buckets {

@@ -41,7 +41,8 @@ type client struct {
 func (l *loop) accept(conn *netpoll.Conn) {
 	c := &client{loop: l, conn: conn, arrivedAt: l.clock}
 	c.names, _ = conn.UserData.(CertifiedNames)
-	conn.UserData, l.clients[c] = c, struct{}{}
+	conn.UserData = c
+	l.clients[c] = struct{}{}
 	l.relay.Stats.Clients.Add(1)
 	nl := l.net
 	conn.Ticket.OnEvict(func() {
@@ -141,7 +142,8 @@ func (c *client) mayGoOn() bool {
 		if c.loop.hasStalled(now) {
 			c.stalledAt = now
 		}
-		if c.checkHangup(); c.hangup != nil && now-c.hungUpAt >= netpoll.LongStall {
+		c.checkHangup()
+		if c.hangup != nil && now-c.hungUpAt >= netpoll.LongStall {
 			c.end()
 		}
 	}
@@ -194,7 +196,8 @@ func (c *client) receive(m relay.Message) error {
 	}
 	if len(output) != 0 {
 		c.conn.Write(output)
-		c.output, c.answeredAt = c.output+int64(len(output)), c.loop.now()
+		c.output += int64(len(output))
+		c.answeredAt = c.loop.now()
 	}
 	switch {
 	case m.Kind == relay.KindClose:
@@ -229,7 +232,8 @@ func (c *client) acknowledge() {
 	if k := c.loop.link; c.session.OwesAck() {
 		c.sendAck()
 	} else if !c.isUnacked {
-		c.isUnacked, k.unacked = true, append(k.unacked, c)
+		c.isUnacked = true
+		k.unacked = append(k.unacked, c)
 	}
 }
 
@@ -293,7 +297,8 @@ func (c *client) end() {
 		return
 	}
 	c.conn.CloseAfterReply()
-	c.leftAt, l.leaving = l.clock, append(l.leaving, c)
+	c.leftAt = l.clock
+	l.leaving = append(l.leaving, c)
 }
 
 // hasLeft is called on each tick after end. It closes a client that does not read, and reports whether it is closed.
@@ -318,7 +323,8 @@ func (c *client) abort() {
 
 // closed is called when the connection has been closed.
 func (c *client) closed() {
-	if c.checkHangup(); c.hangup == nil {
+	c.checkHangup()
+	if c.hangup == nil {
 		c.setHangup(netpoll.Abandoned)
 	}
 	c.isClosed = true

@@ -15,7 +15,7 @@
 //     acknowledgment instead.
 //  3. A new link settles the old one. The leader ends the old link if it has it, and commits a barrier, after which
 //     nothing from that link can commit. It then reads the link's receipts from its log. Until then the relay sends no
-//     input, so only one link is ever in doubt.
+//     input, so at most one link is unsettled.
 //  4. The relay resumes each session with its state and its unanswered input, which by rules 2 and 3 has had no effect.
 //
 // Raft's dissertation and RIFL (Lee et al., SOSP 2015) keep replies in a replicated table, because a client may retry

@@ -19,7 +19,7 @@ type Hello struct {
 
 // Welcome follows the last receipt of the previous link.
 type Welcome struct {
-	// Link identifies the new link. It is random, because whoever knows it can read the link's receipts.
+	// Link identifies the new link. It is random, because it gives access to the link's receipts.
 	Link    uint64
 	History string // the replication ID of the group, which a forced recovery changes
 	Term    uint64

@@ -227,7 +227,7 @@ func (s *Session) Needs() (position int64, ok bool) {
 }
 
 // Settle is called for a detached session after its receipts. It returns an error if the session cannot be resumed.
-// known is Welcome.Known, and hasFailed tells whether the previous leader has crashed or hung, perhaps on this input.
+// known is Welcome.Known, and hasFailed is set if the previous leader has crashed or hung, perhaps on this input.
 func (s *Session) Settle(known int64, hasFailed bool) error {
 	position, lacks := s.Needs()
 	switch {

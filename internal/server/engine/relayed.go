@@ -208,7 +208,7 @@ func (s *Session) endWithMessage(buf []byte, from int, dependency int64) {
 	}
 }
 
-// endPush completes output that is not a reply. position is that of the last message in it, or 0.
+// endPush completes output that is not a reply. position is the log position of its last message, or 0.
 func (s *Session) endPush(position int64) {
 	s.endWithMessage(relay.AppendNumbers(s.Conn.Begin(), relay.KindPush, s.relayed.id, position), 0, netpoll.Latest)
 }

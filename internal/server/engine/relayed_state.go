@@ -144,7 +144,7 @@ func (s *Session) restoreNote(note []byte) {
 	if flags&noteInMulti != 0 {
 		s.multi = &transaction{db: s.DB.Index, aborted: flags&noteAborted != 0}
 	}
-	if flags&noteWatching != 0 { // nobody has watched its keys meanwhile
+	if flags&noteWatching != 0 { // its keys may have changed unnoticed
 		s.watcher = new(keyspace.Watcher)
 		s.watcher.SetChanged()
 	}
@@ -246,7 +246,7 @@ func (s *Session) restoreSettings(text []byte, mayAssume func(*acl.User) bool) e
 		user := e.Users.Get(saved.User)
 		if user == nil || !user.Enabled() || !mayAssume(user) { // a CLIENT KILL may have missed the session
 			s.Auth.Authenticated = false
-			return errors.New("its user has been deleted or disabled, or is not that of the relay")
+			return errors.New("its user has been deleted or disabled, or the relay has logged in as another")
 		}
 		s.User = user
 		s.account.Rejoin(e.Counters.Accounts.Of(user))

@@ -130,7 +130,7 @@ func killApplications(cn *remote.Conn) (killed []string, err error) {
 	return killed, nil
 }
 
-// isInfrastructure reports whether a connection is that of a replica, a master, a Sentinel or one of our tools. These
+// isInfrastructure reports whether a connection comes from a replica, a master, a Sentinel or one of our tools. These
 // know the source by its own address, and would return for ever.
 func isInfrastructure(client remote.Fields) bool {
 	hasPrefix := func(prefix string) bool { return strings.HasPrefix(client["name"], prefix) }

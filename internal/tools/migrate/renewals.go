@@ -23,7 +23,7 @@ import (
 // If the key had a TTL, the next transaction removes it from the dirty set. A new key has none either, so one that
 // equals the source's is removed too. The others are copied again at the cutover.
 
-// A check describes a command whose reply says whether the target had expired a key that the next command needs.
+// A check describes a command whose reply shows if the target had expired a key that the next command needs.
 type check struct {
 	written  []string // the keys that are wrong if it had
 	needsTTL bool     // the next command is a renewal
@@ -83,7 +83,7 @@ func (c *check) passes(reply resp.Value) bool {
 }
 
 // settleChecks acts on the checks of a transaction. doubtful has an entry for each written key, in the format of
-// dirtyEntry, and says whether a check has failed for it.
+// dirtyEntry. It is true if a check has failed for the key.
 func (f *follower) settleChecks(doubtful map[string]bool) {
 	byDB := map[int][]string{}
 	for entry, hasFailed := range doubtful {

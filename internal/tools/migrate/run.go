@@ -31,7 +31,7 @@ type Options struct {
 
 	CutoverLag int64         // cut over when the lag is at most this many bytes; -1 to wait for the Cutover channel
 	Pause      time.Duration // the time that applications get to switch; see disconnectClients and pause
-	// CloseSource says whether the cutover closes the source to writes. If it is nil, planClosing decides.
+	// CloseSource makes the cutover close the source to writes. If it is nil, planClosing decides.
 	CloseSource *bool
 	Reopen      bool // only undo that
 	Users       bool // copy the ACL users

@@ -55,7 +55,7 @@ func (m *migration) checkUsers(to *client) error {
 	want, err := m.source.accounts()
 	got, targetErr := to.accounts()
 	if err := cmp.Or(err, targetErr); isRefusal(err) {
-		return nil // whoever may not list the users is not the one to move them
+		return nil // this login may not list the users, so none are copied
 	} else if err != nil {
 		return err
 	}

@@ -38,7 +38,7 @@ user survive a change of the leader.`
 
 const passwordVariable = "REDIS_RELAY_PASSWORD"
 
-// options are those of the command line, except for the connection to the nodes.
+// options has the flags, except for those that describe the connection to the nodes.
 type options struct {
 	listen          []string
 	socketMode      string

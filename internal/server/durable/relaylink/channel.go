@@ -54,8 +54,10 @@ func (l *link) open(client *engine.RelayedClient) bool {
 	if client.Open.Messages != 0 {
 		ch.position = min(ch.position, client.Open.Messages)
 	}
-	ch.candidate, ch.conn = ch.position, l.conn.Loop().NewCarried(info, ch)
-	client.Channel, l.channels[ch.id] = ch, ch
+	ch.candidate = ch.position
+	ch.conn = l.conn.Loop().NewCarried(info, ch)
+	client.Channel = ch
+	l.channels[ch.id] = ch
 	if l.user != nil {
 		client.Open.Names = nil
 	}
@@ -90,10 +92,12 @@ func (ch *channel) receive(m relay.Message) error {
 	switch m.Kind {
 	case relay.KindInput:
 		ack, input, err := relay.ParseInput(m.Body)
-		if ch.received += int64(len(input)); err != nil || ch.received > ch.credit {
+		ch.received += int64(len(input))
+		if err != nil || ch.received > ch.credit {
 			return relay.ErrMalformed
 		}
-		if ch.passed = ack.Passed; ch.awaitsAck {
+		ch.passed = ack.Passed
+		if ch.awaitsAck {
 			ch.awaitsAck = false
 			ch.conn.Flush()
 		}
@@ -154,20 +158,22 @@ func (ch *channel) Send(p []byte) (n int) {
 			}
 		} else {
 			// The relay acknowledges only whole frames.
-			if ch.awaitsAck = ch.output-ch.passed >= relay.Window && !(ch.inFrame && hasMessage); ch.awaitsAck {
+			finishesFrame := ch.inFrame && hasMessage
+			ch.awaitsAck = ch.output-ch.passed >= relay.Window && !finishesFrame
+			if ch.awaitsAck || len(out) >= room {
 				break
 			}
-			if len(out) >= room {
-				break
-			}
-			if size = min(size, maxPiece); hasMessage {
+			size = min(size, maxPiece)
+			if hasMessage {
 				size = min(size, ch.messages[ch.next].from-ch.taken)
 			}
 			out = relay.AppendHeader(out, relay.KindOutput, ch.id, int(size))
-			ch.output, ch.inFrame = ch.output+size, true
+			ch.output += size
+			ch.inFrame = true
 		}
 		out = append(out, p[n:n+int(size)]...)
-		n, ch.taken = n+int(size), ch.taken+size
+		n += int(size)
+		ch.taken += size
 	}
 	l.conn.End(out)
 	if n < len(p) && !ch.awaitsAck {

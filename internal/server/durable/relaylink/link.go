@@ -76,7 +76,8 @@ func (l *link) OpenLink(c *netpoll.Conn) {
 	c.NeverHold = true
 	l.ignoreCancel = context.AfterFunc(l.ctx, crash.Guarded(func() { l.loop.Post(func() { c.Close(nil) }) }))
 	l.startPinging()
-	if l.term = l.server.add(l); l.term == 0 {
+	l.term = l.server.add(l)
+	if l.term == 0 {
 		l.end()
 	}
 }

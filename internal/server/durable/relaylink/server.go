@@ -40,7 +40,7 @@ type Server struct {
 	mu    sync.Mutex       // leaf lock
 	term  uint64           // 0 unless the node leads
 	links map[uint64]*link // by ID
-	// collectors are those of the links between their barrier and the end of their resumed sessions.
+	// collectors has a link's collector from its barrier until its sessions have been resumed.
 	collectors map[*collector]struct{}
 }
 

@@ -31,7 +31,8 @@ type collector struct {
 }
 
 func (c *collector) add(m changelog.Message) {
-	if c.size += itemOverhead + len(m.Channel) + len(m.Payload); c.size <= maxSettled {
+	c.size += itemOverhead + len(m.Channel) + len(m.Payload)
+	if c.size <= maxSettled {
 		m.Channel, m.Payload = bytes.Clone(m.Channel), bytes.Clone(m.Payload)
 		c.list = append(c.list, m)
 	}
@@ -177,7 +178,8 @@ func (l *link) receiveOpen(m relay.Message) error {
 	client := &engine.RelayedClient{ID: m.Session, Open: open, Term: l.term, MayAssume: l.mayAssume}
 	switch {
 	case l.phase == resuming:
-		l.resumed, l.resumedSize = append(l.resumed, client), l.resumedSize+itemOverhead+len(m.Body)
+		l.resumed = append(l.resumed, client)
+		l.resumedSize += itemOverhead + len(m.Body)
 		if l.resumedSize > maxSettled {
 			client.Open, client.Err = relay.Open{}, errTooMuch
 		}
@@ -220,7 +222,8 @@ func (l *link) resume() {
 	l.replay(resumed)
 	l.loop.EnforceClientLimits()
 	for _, client := range resumed {
-		if client.Open = (relay.Open{}); client.Err != nil {
+		client.Open = relay.Open{}
+		if client.Err != nil {
 			e.Log.Noticef("Can't resume the relayed client %s: %v", client.Session.Conn.RemoteAddr(), client.Err)
 		}
 	}

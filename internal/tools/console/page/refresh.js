@@ -30,7 +30,7 @@ document.addEventListener('selectionchange', () => {
 	}
 });
 
-// Status is the line that says whether a panel is loading, current, stale or failed. It shows the worst state of the
+// Status is the line that marks a panel as loading, current, stale or failed. It shows the worst state of the
 // panel's loads. While a view is loading or failed, its elements with the class "data" are hidden.
 export class Status {
 	el = h('p.status');

@@ -112,7 +112,7 @@ export function writers({ view, type }, key) {
 	// extend runs a command that would create the key, only if that still exists.
 	const extend = (command, refusal) => checkedWrite(view, { key, type, refusal }, command);
 
-	// replace runs commands if readCommand still returns reply. options and the result are those of checkedWrite.
+	// replace runs commands if readCommand still returns reply. See checkedWrite for options and the result.
 	function replace(readCommand, reply, commands, options = {}) {
 		const ctx = reply instanceof Truncated ? forPreview(view) : view;
 		return checkedWrite(ctx, { key, type, seen: [[readCommand, reply]], ...options }, ...commands);
