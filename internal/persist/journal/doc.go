@@ -43,4 +43,13 @@
 // A power failure may tear a frame, leave zeros in it, leave earlier laps in the ring, or keep a later part and lose
 // the end of an earlier one. The checksums and lengths reveal all that, so a replay always ends with a prefix of the
 // writes, and beginning a part does not have to wait for a sync.
+//
+// # Costs and limits
+//
+// A store into the ring needs no system call on x86-64 with Linux 6.7 or later, provided that ulimit -l allows the
+// ring's 2 MB. redis-check-aof can read the parts, but they lack the last writes until a start has emptied the ring.
+//
+// If the disk takes over a quarter of a second to accept a write, replies stop waiting for it. The journal stops once
+// 64 MB, or half of its allowance of memory, are waiting. Reads do not wait for the journal, except behind a command
+// that writes more than may wait in memory.
 package journal

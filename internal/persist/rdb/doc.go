@@ -56,4 +56,9 @@
 // # Errors
 //
 // Invalid input is reported as an *Error, which has the offset, the operation, the key and Redis's error message.
+//
+// # Disagreements between releases
+//
+// Releases disagree on the encoding of a listpack element of 16,378 or 2,097,146 bytes. The server reads both forms,
+// and writes that of Redis 7. It also reads the files that Valkey has compressed as a whole with lz4 or zstd.
 package rdb
