@@ -49,4 +49,20 @@
 //   - A master that reports itself as a replica counts as down sooner (see hasSteppedDown).
 //   - If the promoted replica fails before the other replicas follow it, the failover ends at once, so that a new
 //     failover can replace that replica.
+//
+// # Details that the manual leaves out
+//
+//   - A replica is passed over if it lost its link ten times down-after-milliseconds before the master failed. SENTINEL
+//     FAILOVER can promote a former master if no replica is left.
+//   - Each wait of a planned failover lasts at most half of down-after-milliseconds, or failover-timeout if that is
+//     less. The roles also stay if the master is loading. A master that has exited is replaced at once.
+//   - A master that calls itself a replica counts as down after down-after-milliseconds, or at once if it follows one
+//     of its own replicas.
+//   - A notification-script or client-reconfig-script is tried up to ten times if it exits with 1, and is killed after
+//     a minute.
+//   - SENTINEL SET and SENTINEL CONFIG SET take no paths of password files, and refuse a password that such a file has
+//     never had.
+//   - If the Sentinel stores a password, the hellos of a remote client without one cannot name new addresses, and its
+//     ACL SETUSER is refused. So are SENTINEL CONFIG and SENTINEL MONITOR if there is a sentinel-pass. Sentinels
+//     without a password thus learn new addresses only through the servers.
 package sentinel

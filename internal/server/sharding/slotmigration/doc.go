@@ -25,4 +25,17 @@
 // This package only moves keys. It learns about the cluster from a [layout.Layout], and leaves the decision about the
 // owner to an [Authority]. Package cutover is the Authority of a cluster that gossips, and package raftcluster that of
 // a cluster of Raft groups, whose nodes connect over the Raft bus instead.
+//
+// # Limits
+//
+// During the cutover, writes to other slots go on, except for those that could touch any slot, such as FLUSHALL.
+// DBSIZE, SCAN and KEYS see a key only on the node that serves it, but INFO and FT.INFO count all copies.
+//
+// A migration also fails if a node is silent for repl-timeout, or if a command changes the imported keys. The target
+// has fallen too far behind when it exceeds the client-output-buffer-limit for replicas or
+// cluster-slot-migration-sync-buffer-drain-timeout. The same holds when the compressed or cold values that clients have
+// changed meanwhile exceed the source's free memory plus the allowance for snapshots.
+//
+// The groups of a stream and single elements move whole, and so does a key that a snapshot is reading at the same time.
+// A key that moves in pieces loses its idle times. A large hash with long indexed fields moves slowly.
 package slotmigration
