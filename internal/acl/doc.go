@@ -18,4 +18,17 @@
 //
 // Log is the only type with its own lock. Users and roles may be read concurrently, and are changed only while the gate
 // (the global big-reader lock) is held exclusively.
+//
+// # Details that the manual leaves out
+//
+//   - If a command has replaced the default user's password, the saved line revokes that of requirepass with "#HASH
+//     !HASH". Such a line is accepted only with that requirepass; see [Users.WithRevocation].
+//   - An empty requirepass-file parameter prevents the start if nothing else gives a password. An empty file, or a
+//     different value given directly, is an error too.
+//   - An invalid ACL file changes nothing, and saving drops comments.
+//   - SCAN with COMPLETE succeeds if its MATCH lies within one of the user's patterns. For a user with few keys,
+//     RANDOMKEY may read the whole database.
+//   - These commands need alldbs: FLUSHALL, TRIMSLOTS, DEBUG, SYNC, PSYNC, REPLREAD START, REPLICAOF, FAILOVER, and the
+//     CLUSTER subcommands that reset a node, change its master, or move or flush slots.
+//   - Under GODEBUG=fips140=only, the server uses SHA-1 only for names and checksums.
 package acl

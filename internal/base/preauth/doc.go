@@ -35,4 +35,10 @@
 // Eviction skips the IP addresses that hold less than a quarter as much as the average address. A flood from a few
 // addresses thus displaces its own connections, and not the slow login of another node. The skipped addresses and the
 // first half together hold less than three quarters of the memory, so a flood cannot make a new client the only victim.
+//
+// # What counts
+//
+// The budget also covers unfinished TLS handshakes, strangers on the cluster bus and clients of the metrics port. An
+// idle connection is charged 2 KB, or 24 KB with TLS. At maxclients, a connection from priority-subnets gives way only
+// to another from there. auth-timeout starts again at RESET.
 package preauth

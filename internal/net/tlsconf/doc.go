@@ -15,4 +15,14 @@
 //     most TLS 1.2, so that an omitted suite is never used.
 //   - crypto/tls has no finite-field Diffie-Hellman, so tls-dh-params-file is validated but not used.
 //   - Sessions are resumed with client-side tickets, so the session cache size has no effect.
+//
+// # Certificates
+//
+// A lone certificate is sent together with the intermediate CAs that it needs from the trusted ones. keyUsage,
+// extendedKeyUsage and nsCertType must allow the peer's role. A damaged certificate in a CA file is an error. The log
+// names the files in a CA directory that are ignored. "tls-auth-clients optional" still rejects the certificates of
+// other CAs.
+//
+// Several names in tls-expected-peer-name are alternatives, and ".example.com" matches a whole domain. A certificate
+// without DNS names is compared by its common name.
 package tlsconf

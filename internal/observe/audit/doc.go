@@ -17,4 +17,11 @@
 //
 // A Record has no field for the text of an error, which may quote any argument. Package redact decides which arguments
 // are secret.
+//
+// # What is left out
+//
+// Failed TLS handshakes and the routine logins of a group's members are not recorded, nor are commands from a master,
+// the Raft log or the AOF. A command that has started in the background gets a second record with its outcome, except
+// in a transaction or script. Empty fields are omitted. In values, \xNN stands for an unprintable byte, and \\ for a
+// backslash.
 package audit

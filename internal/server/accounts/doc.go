@@ -22,4 +22,12 @@
 // that queue after each short slice of time, so that other users never wait for a whole pipeline.
 //
 // Unless noted otherwise, the caller must be inside the gate.
+//
+// # Details that the manual leaves out
+//
+//   - The limits cover the connections through a group's proxy port too. Roles have no limits.
+//   - The exempt commands still count toward the share of CPU time. That time is elapsed time, so on an overloaded
+//     machine a user gets less. The time for network traffic is an estimate.
+//   - A client that was the default user without a password is logged out when its login is refused.
+//   - A waiting client that closes its connection keeps its place until its commands have run.
 package accounts
