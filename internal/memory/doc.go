@@ -13,4 +13,24 @@
 //
 // A cache beside protected keys is the exception: it shrinks for clients that might otherwise be disconnected, because
 // a reply may be the only copy of a protected value.
+//
+// # Details that the manual leaves out
+//
+// The capacity is the lowest limit of the cgroup and those above it, including memory.high. The server notices a change
+// within five seconds. Without maxmemory and eviction, the limit is the capacity less 40 MiB, divided by 1.16. Writes
+// also fail if resident memory stays within 3% and 36 MiB of the capacity. With eviction, the limit is what the sizing
+// rule allows. If no key can be evicted, writes fail only at the higher limit.
+//
+// Freed memory may use its allowance and what is free below the limit, or below half of the machine's memory if there
+// is none. Beyond that, writes release it themselves, which slows down large writes to a full cache. Values that UNLINK
+// has queued are freed before any key is evicted. On Linux, the garbage collector follows maxmemory or a lower
+// GOMEMLIMIT.
+//
+// A paused client may go on sending. Beside protected keys, clients get a quarter of the limit, at least 32 MB, if the
+// capacity allows.
+//
+// There are eight stripes for each event loop, and at most 256. maxmemory must be below their total size, which is
+// lower under ulimit -v. Values of over 8,192 elements are freed in the background even by DEL, unless 16 are already
+// waiting in their stripe. Expiry takes up to 25% of a core, and two percentage points more for each level of
+// active-expire-effort above 1.
 package memory

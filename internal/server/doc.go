@@ -22,4 +22,11 @@
 //
 // SIGTERM and SIGINT only record a request (ScheduleShutdown). The cron carries it out later, and until then
 // SHUTDOWN ABORT can cancel it. No commands run after the final save.
+//
+// # Active event loops
+//
+// On Linux, more loops become active when one is saturated, as far as the CPU limit and other processes leave cores
+// free. They retire when fewer would have sufficed for three seconds. Frequent server-wide commands, as from a busy
+// BullMQ queue, keep the number at one. Subscribers, replicas and tracking clients stay on their first loop. On other
+// systems, all loops are always active.
 package server

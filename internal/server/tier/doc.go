@@ -28,4 +28,18 @@
 //
 // A record that cannot be read ends the process without saving, as faulty memory would. Going on would mean to serve,
 // save or replicate a dataset that lacks a value, and the RDB file, the AOF or the other nodes still have it.
+//
+// # Details that the manual leaves out
+//
+//   - The values for a pipeline, a replication stream, the AOF or the journal are read ahead, many at once.
+//   - Values are also read under a lock by DEBUG DIGEST, by a command that finds a key expired and reports its value to
+//     an expiry stream, and by a command or transaction whose values exceed a sixteenth of maxmemory.
+//   - A read that hangs holds up its client until the operating system gives up on it. If that client has closed its
+//     connection, other writers of its user may wait too.
+//   - While the disk is full or failing, cold keys are not evicted because that frees next to nothing. A write is
+//     refused if the policy allows no other key.
+//   - used_memory exceeds maxmemory if buffers grow faster than values are spilled.
+//   - During a snapshot, overwritten cold values stay on disk until the snapshot has read them.
+//   - MEMORY USAGE gives a cold key the size that it has in memory when it is not compressed, without reading the disk.
+//   - A cold array takes the current array-slice-size when it is read, as after a restart.
 package tier
