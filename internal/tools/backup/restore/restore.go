@@ -13,6 +13,14 @@
 // To leave out a Mistake, the history of the affected keys is replayed twice, with and without it (history.go,
 // twins.go, intent.go). The keys that come out differently are corrected in the output (undo.go), or replaced in the
 // running source (repair.go).
+//
+// # Details that the manual leaves out
+//
+//   - After --skip, a key that is written again inherits its old expiration time, and a second XGROUP CREATE fails
+//     until it is skipped too. --skip with --on-conflict replace first waits up to five minutes for the backup to reach
+//     the target. On its own, --skip is refused if selected slots have moved since.
+//   - With --skip-since, a pop removes the element that the client received, and keys expire when they would have.
+//   - With --output -, the restore is made twice, so that a damaged backup yields no partial file.
 package restore
 
 import (
