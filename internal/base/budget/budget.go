@@ -17,6 +17,30 @@
 // already been accepted once, perhaps under another configuration, and refusing them would lose data.
 //
 // docs/reference/limits.md describes the limits for operators.
+//
+// # What the manual leaves out
+//
+//   - Beyond the base limit, a command gets 16 steps for each byte that it reads, and 1,024 for each document or
+//     vector. Phrases and scorers may read about 4 million term positions per document. ARGREP always has enough steps
+//     for expressions of up to 128 instructions, and only client-output-buffer-limit limits its reply.
+//   - Parsing counts 64 bytes for each byte of a path, query or expression, which can thus have 8 MB by default.
+//   - All cursors together must fit in the limit of one FT.AGGREGATE. All sessions of SCRIPT DEBUG YES must fit in that
+//     of one command, each with a copy of the data plus 8 MB, which used_memory leaves out. Without maxmemory, one such
+//     session is always allowed.
+//   - Live queries, cursors, tracked keys and cached scripts may each use at least 1 MB. They may exceed a tenth of
+//     maxmemory as long as they leave as much free as they use.
+//   - The live queries of an index that need over 16,000 steps share about 4 million per write. search-timeout limits
+//     the first run of one.
+//   - A command that makes a filter grow also gets four times the size of a Bloom filter, or 4 bytes for each item in a
+//     cuckoo filter. Steps run out only with about a thousand sub-filters, or a very high MAXITERATIONS. Only the items
+//     that succeed are propagated. The compaction of a cuckoo filter ends early, without an error, when its steps are
+//     used up.
+//   - A long query of a time series continues in the background, on a copy of its chunks. A late sample also costs its
+//     bucket in each compaction rule. TS.MADD may decode 65,536 more samples for each that it adds, and the rules 16
+//     million plus four times the series.
+//   - In indexing, an extracted value counts as its text plus 8 bytes, and long names of synonym groups count several
+//     times. Servers can disagree about a document that is very close to the budget. After any other error in a FILTER,
+//     the document is left out without a report.
 package budget
 
 import (

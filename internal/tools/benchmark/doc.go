@@ -38,10 +38,17 @@
 //
 // # Differences from Redis
 //
-// docs/reference/redis-benchmark.md has the full list. The main differences are: the progress line appears only on
+// docs/reference/redis-benchmark.md lists those that users meet. They include: the progress line appears only on
 // terminals, a usage error prints one line instead of the help text, numeric options are validated, and a run with
 // --threads ends at the last reply instead of at the next 250 ms tick.
 //
 // Sources: the behavior of redis-benchmark 7.0.15; Redis 7.0 src/redis-benchmark.c; HdrHistogram's percentile and
 // linear iterators.
+//
+// # Details that the manual leaves out
+//
+//   - An error reply ends the run with status 1. An unknown test beside a valid one causes a warning.
+//   - --dbnum also applies before a -u without a database, and with --cluster. --precision 0 means 1.
+//   - --cluster lists the masters in slot order, and warns about keys without {tag}.
+//   - Ciphers that Go lacks are ignored. The run fails if the server's choice for TLS 1.3 is not in --tls-ciphersuites.
 package benchmark

@@ -18,4 +18,16 @@
 //
 // Fatal errors are returned as *exitError up to Main, which prints them. errConnLost means that the connection is
 // unusable and the caller may reconnect.
+//
+// # Details that the manual leaves out
+//
+//   - With -e, an error inside the reply of EXEC counts too, and --cluster call first tries all nodes.
+//   - After AUTH or HELLO, a failed setup is tried again. A login by command is repeated after a redirection or a
+//     reconnection, until RESET or connect. --user logs in even without a password. An empty password without --user
+//     means no login.
+//   - An IPv6 address may have brackets, and needs them in a URL.
+//   - Unlike in Redis, a reconnection selects the previous database, and a MOVED without a host means the same host.
+//     RESP3 big numbers and attributes work, and --scan prints keys with zero bytes whole. --pipe says why the
+//     connection was closed.
+//   - --bigkeys and --keystats report the size of arrays. --keystats prints its report once.
 package cli
