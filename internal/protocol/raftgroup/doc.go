@@ -25,7 +25,9 @@
 // contradicts those of a majority is given up (fork.go, log_summary.go).
 //
 // Writers wait only for a majority, which slows them down when it lags in applying the log (pace.go), or when its logs
-// grow too long. A follower that falls far behind skips ahead to a snapshot (backlog.go).
+// grow too long. A follower that falls far behind skips ahead to a snapshot (backlog.go). The limit for a
+// lagging majority starts at half of the speed at which it applies the log, rises while it keeps up, and ends after
+// eight election timeouts. A failover right after a sudden overload still waits for what had piled up by then.
 //
 // # Reads
 //
@@ -33,10 +35,18 @@
 // lease.go for the rules. The lease is much shorter than the election timeout, so that followers that see the
 // leader's connections close can elect another one soon (suspicion.go).
 //
+// With each heartbeat, a follower promises not to vote for a fifth of the election timeout, but at least 200 ms, plus
+// six round trips, and never for longer than the timeout. The leader relies on 80% of that, and delays commands while
+// its lease has lapsed. It steps down if its round trips keep exceeding 80% of the timeout.
+//
 // # Health
 //
 // The nodes tell each other what is wrong with them (health.go), and compare their wall clocks (clocks.go). A leader
 // whose process keeps stalling hands over to another node (stalls.go).
+//
+// A node that loads, lags by two election timeouts, keeps stalling or cannot serve clients leads only as a last resort,
+// and a transfer does not choose it. If a lagging node is elected, it hands over. A leader that is paused or reaches
+// maxclients stays the leader. If a majority of the clocks is wrong in the same way, the group follows it.
 //
 // # Membership
 //
@@ -48,6 +58,10 @@
 //
 // Standbys are learners at a second site. The operator can move the votes there (standby.go), or recover the group
 // there, which stops the first site at their first contact (replaced.go).
+//
+// The leader records a move after two election timeouts, or after 40 if nodes have only exchanged addresses. Until then
+// it refuses to remove a node, and replaces no lost disk. A copy has none of the original's standbys. Its nodes refuse
+// to start if raft-copy comes with an address of the original, is removed later, or is missing at a new address.
 //
 // # Tests
 //

@@ -12,4 +12,9 @@
 // With --standbys, up to three more nodes form a standby site (6397 to 6399, with the proxy ports 6400 to 6402).
 //
 // The server's options are passed on to the nodes. They alone decide whom to admit; see dialNode.
+//
+// The ports are counted from port + 12, and clients need only port itself. The nodes do not see the clients' own
+// addresses. With dir, a group with standbys must keep its port and its number of standbys. appendonly and save need
+// dir, save is off by default, and CONFIG REWRITE is not available. The variable unshared lists the parameters that are
+// refused.
 package localgroup

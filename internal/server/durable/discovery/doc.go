@@ -41,4 +41,12 @@
 // whose configuration epoch is the Raft term. There is no gossip. layout.go translates it into a layout, from
 // which package clusterview writes the replies. engine/group_cluster.go redirects the commands. With
 // raft-cluster, package raftcluster adds the other shards.
+//
+// In a single group, CLUSTER refuses to change the topology, and its COUNTKEYSINSLOT and GETKEYSINSLOT read the whole
+// database. Scripts and SORT can access undeclared keys in any slot.
+//
+// # Events
+//
+// Clients cannot publish a Sentinel's events. A node that stops leading also disconnects the subscribers on its data
+// port, which makes them look for the leader even if they miss the event.
 package discovery

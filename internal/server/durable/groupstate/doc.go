@@ -18,4 +18,8 @@
 // could share users and settings gets those of its next leader instead.
 //
 // The groups of a cluster also exchange their users; see user_versions.go.
+//
+// Settings that have their default in the founder's files follow the defaults of later versions. The scripts of EVAL
+// are copied to the followers, which may evict them. After READONLY, SCRIPT LOAD on a follower loads a script on that
+// node alone. Each shard of a cluster has its own labels.
 package groupstate

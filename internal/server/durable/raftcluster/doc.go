@@ -21,4 +21,8 @@
 //
 // The gate guards the slottable.Leader, so a table is logged in order with the writes, and the slot map changes with
 // it.
+//
+// Each move logs the whole table of slots. Its hand-over holds commands for three commits, and for up to two seconds
+// more if the target's clock is behind. A leader that is cut off hands over within about 35 election timeouts, unless
+// it is under CLIENT PAUSE. A shard without slots redirects PUBLISH.
 package raftcluster

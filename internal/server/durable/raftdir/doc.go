@@ -18,4 +18,6 @@
 // Files that have lost data yield a DamageError. The node moves them aside and rejoins under a new ID, because it may
 // have forgotten a vote. Files of another group or in an unsupported format are not damaged: they are refused, and stay
 // as they are.
+//
+// Only a running node acts on the file rescue. A node that finds it at startup removes it.
 package raftdir

@@ -18,4 +18,8 @@
 //
 // This relies on a command's effect being confined to the keys that it names. Whatever might break that, or is too
 // large, ends the rewind with an error, and the node reloads its data.
+//
+// FLUSHALL ends a rewind, as do changes of users, settings, scripts and indexes, any compaction rule, and the loss of
+// the new leader. So does a key above 8 MiB, or doubtful keys above 64 MiB or about 200,000 in number. A family must
+// fit in 8 MiB and 8,192 keys. During a rewind the node votes, but serves nothing.
 package raftrewind

@@ -9,4 +9,7 @@
 // difference that has no majority, or that a repair has not cured, stays there as a dispute for RAFT RESOLVE.
 //
 // No node needs a snapshot, so verification neither waits for one nor delays one.
+//
+// A pass leaves out idle times, vector graphs, the iids-duplicates of streams and the contents of indexes. In the
+// background, it logs up to 64 KiB per second. RAFT VERIFY runs at full speed.
 package raftverify
