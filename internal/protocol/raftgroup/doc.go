@@ -62,6 +62,7 @@
 // The leader records a move after two election timeouts, or after 40 if nodes have only exchanged addresses. Until then
 // it refuses to remove a node, and replaces no lost disk. A copy has none of the original's standbys. Its nodes refuse
 // to start if raft-copy comes with an address of the original, is removed later, or is missing at a new address.
+// redis-backup refuses to continue the original's repository from a copy.
 //
 // # Tests
 //

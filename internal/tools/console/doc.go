@@ -81,6 +81,44 @@
 // A job belongs to the console process, so it continues when the browser is closed. When the console shuts down, the
 // job stops before the next slot. The "fix" action repairs a slot whose migration was interrupted.
 //
+// # Behavior that the manual leaves out
+//
+//   - Logins: without --proxy, all users behind a proxy share one limit on wrong passwords. --name prevents DNS
+//     rebinding. A user who may not use the database of the address starts in the first one that is allowed. The
+//     entries of --allow may have ports. The systemd service cannot read the server's data or logs.
+//   - Buttons act once on a double click, and ignore a click for half a second after they have moved under the pointer.
+//   - Memory splits names at any of ":/._|#", or at "-" if a name has none of these. It says if it has left out keys
+//     that the user may not read. Cold values count as they would in memory, and can also be ranked by resident size.
+//     It estimates keys with more than 20,000 elements, and shows the 50 largest prefixes of each level and the 10
+//     largest members of a row. Beyond 100,000 prefixes, it forgets the smallest.
+//   - The share of a hot key is of the command time of all masters. HOTKEYS counts a name in all databases together,
+//     and the view lists the names that exist in the selected one.
+//   - Messages renews a lost subscription, with a note on the gap.
+//   - An edit in a JSON tree changes only that value. No edit recreates a deleted key or element, and switching the
+//     escapes never changes the bytes. If saving fails, the dialog returns with its input. Deleting an element by a
+//     long name loads it, which is limited to 64 MB.
+//   - Bulk actions estimates sizes from at most 1,000 keys. It asks for a new count after a restart, a failover or a
+//     slot migration. An export includes consumer groups and compaction rules.
+//   - An import may build a key from adjacent lines, of which the last must end with a line break. Such a key is
+//     written as NAME:importing:..., and renamed if it is complete. That needs RENAME, RENAMENX, UNLINK, and the
+//     command that counts its elements, such as LLEN.
+//   - Search completes field names after "@", and lists the syntax on the down arrow. Queries use dialect 2, or 3 for
+//     JSON. A new index gets its proposed fields from a sample of keys, with vectors as FLOAT32 and the cosine
+//     distance.
+//   - On the command line, Ctrl+C also discards the commands that were entered meanwhile, and Esc followed by Tab
+//     leaves the field. Each pasted line is a command. If one fails, is declined or is stopped, the rest do not run.
+//   - Configuration says where a change applies, and whether it lasts. An option on the server's command line overrides
+//     a saved file, and Redis and Valkey do not tell which those are. In a durable cluster, a group's setting can go to
+//     all shards or to one.
+//   - Users needs INFO, and ROLE or CLUSTER NODES, to find the nodes. It can copy one node's version of a user to all.
+//     Accounts lists the 100 busiest users.
+//   - Seeing the slot migrations of other tools needs CLUSTER GETSLOTMIGRATIONS or CLUSTER MIGRATION. The shard that
+//     the console was started with cannot be removed.
+//   - In a Raft group, the views keep working while the configured node is down, once a user has logged in. A user who
+//     may run neither RAFT STATUS nor INFO may have to log in again after a failover. The password goes to an added
+//     node only if that is allowed, and has authenticated to the group. RAFT RECOVER has no button, because it can lose
+//     acknowledged writes.
+//
 // # Adding a view
 //
 // Write page/views/NAME.js and list it in page/views/index.js. The view appears in the navigation if the user may run

@@ -26,7 +26,7 @@
 //
 // Clients do not send READONLY to the replicas that they discover, so REPLICAS lists the followers only if
 // raft-stale-reads lets them serve such clients. Otherwise the list is empty, as for replicas with
-// "replica-announced no", and go-redis and redis-py read from the leader.
+// "replica-announced no", and go-redis and redis-py read from the leader. Standbys are never listed.
 //
 // # The Sentinel port
 //
