@@ -48,4 +48,56 @@
 //
 // The tool closes the source to writes (fence.go), applies the last changes, copies the users (users.go), and
 // disconnects the source's clients until they stay away (disconnect.go).
+//
+// The disconnection spares replicas, Sentinels and this project's tools. If clients keep coming for --patience, or the
+// user presses Ctrl-C, the tool warns and exits with 0. A run that finds a finished transfer only cleans up, and names
+// the keys that prevent a new copy. After a cutover, only --flush empties the target.
+//
+// # Checks before the first write
+//
+// A source file must be readable to its end, and cannot be a pipe. Bytes after an RDB file's checksum are ignored,
+// unless they are commands. A server must allow replication, or reading the keys for --scan and --verify. It must also
+// allow closing or pausing; without --cutover, that is only a warning. The spool must be writable. The target must be
+// an open master that has the databases. The source must be neither the target nor its replica, unless --db maps to
+// other databases.
+//
+// Without CONFIG GET, CONFIG SET, CLIENT LIST or CLIENT IMPORT-SOURCE on the target, the tool warns and continues.
+// Without CONFIG GET on the source, --scan does not turn on value-compression in the target. Certificates and password
+// files are read again for each connection.
+//
+// # Details of import mode
+//
+// The mode is set by a migration that replays commands, or whose snapshot has an expiry stream. The last connected
+// migration ends it. --missing-keys and "redis-backup restore" only warn if it is set. A write of an ordinary client
+// deletes the expired keys that it touches. When the mode ends, Vermilion closes the importing connections, and the
+// tool exits.
+//
+// In Vermilion, CONFIG REWRITE never writes the mode, but loading a file from that time restores it. When the mode
+// ends, a server without an AOF therefore replaces such a file, even without save rules. Only a crash before that save
+// brings the mode back. A durable shard that loses all its slots keeps the mode until an operator ends it. So does a
+// former master of Valkey, if the tool has restarted since the failover. Keys that are accessed while an evicting
+// policy is turned off lose their LFU counters.
+//
+// # Rare cases
+//
+//   - DEL, UNLINK, MSET, JSON.MSET and TS.MADD are split by key for a cluster. A transaction with FLUSHDB, FLUSHALL or
+//     SWAPDB arrives in several parts. The tool exits if either side is a Raft group that is restarted with
+//     raft-cluster.
+//   - Keys are also copied again after a RESTORE that the target may not read, after a command such as TS.MADD of which
+//     the target rejects some items, for JSON documents if json-auto-create-deep-paths differs or is hidden, and for
+//     count-min sketches if only one side is Redis 8.12 or later.
+//   - Each value of a module type is held in memory. Indexes are created before the keys. A TEMPORARY index would
+//     expire, so it is created at the cutover, and only from Vermilion. --missing-keys skips expired keys, and each key
+//     appears as a whole.
+//   - For Redis and Valkey, a value is recreated with commands if it has an element of a length that some of their
+//     releases cannot read. Before Redis 8.8, entries that XNACK has released go to a consumer with an empty name, from
+//     which others can claim them.
+//   - If INFO lacks the section Persistence, --scan cannot see writes. It warns, makes a last pass at the cutover, and
+//     compares all keys. It notices the dictionaries of Redis only through INFO commandstats.
+//   - --scan cannot rebuild an open bucket if the rule was created within it, or retention has removed samples, except
+//     for sum, min, max, first, last and the counts. A series that stores an expired sample is assumed to have freed
+//     earlier ones.
+//   - A comparison ignores the graphs of vector sets, the order of JSON members, the delivery and activity times in
+//     streams, and rounding in open buckets. The indexes of Redis are compared by FT.INFO and FT.SYNDUMP. Before Redis
+//     7.4, entries-read and consumers without pending entries are left out.
 package migrate
