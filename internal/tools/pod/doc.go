@@ -21,4 +21,18 @@
 // start. Changed settings therefore take effect with the next restart. What no restart may change is left to two jobs.
 // Before an upgrade or a rollback, "redis-pod shrink" moves the slots and the votes away from the pods that will be
 // removed. Afterwards, "redis-pod apply" gives new shards their slots, and Raft groups their users and settings.
+//
+// # Details
+//
+//   - Consecutive pods form a shard of a cluster. The shards of a durable cluster are the StatefulSets NAME, NAME-s2
+//     and so on.
+//   - A master that returns with an empty volume becomes a replica of the pod that has the data, even if too few
+//     masters are left for an election. A restarted replica waits for its master for up to a minute with Sentinel, and
+//     indefinitely in a cluster.
+//   - Each Sentinel's pod passes up to 3,000 connections of the service NAME-master.
+//   - The chart sets repl-backlog-size to about a twentieth of maxmemory. If appendonly is turned off, its files are
+//     renamed to appendonlydir.outdated-1. If a group grows onto the volume of a removed pod, the old files are renamed
+//     to raft.removed-1. Both can be deleted.
+//   - "redis-pod accept" overrides the check of the values that must not change under a volume. That check cannot keep
+//     another tool from changing the Service.
 package pod
