@@ -6,6 +6,15 @@
 // is the transactional outbox pattern (Richardson, Microservices Patterns, 2018).
 //
 // Package keyspace does the locking and the propagation, and package command checks who may create such a stream.
+//
+// Above maxmemory, entries may add only about 1 MiB more than their keys free. Outside a cluster, all expiry streams
+// share one stripe. A key whose entry does not fit is hidden, but counts in DBSIZE, is not evicted, and stays on the
+// replicas. A transaction that writes it fails as a whole. A script that declares it fails at its first write, unless
+// it has allow-oom. If they let the key expire themselves, only that write fails. A command that reaches the key
+// without naming it adds the entry regardless of maxmemory.
+//
+// For a key with a stream, a deadline in the past publishes the event "expired" instead of "del". In import mode, keys
+// are reported when a write finds them expired, or when the mode ends.
 package expirystream
 
 import (

@@ -21,4 +21,26 @@
 //
 // While a script is suspended, the condition engine.ScriptBusy is set. All code that would change data checks it, so
 // no key expires or is evicted, and no snapshot starts.
+//
+// # Which scripts run in parallel
+//
+// A script is key-scoped if it names its commands with literals, takes its keys from KEYS, defines no functions, and
+// uses no variables of its library. Each command must have its keys at fixed positions and use them all alike, or be
+// TIME or PUBLISH. Its loops must not be nested, and must run over its arguments or a constant range, up to about 200
+// commands.
+//
+// A speculative run is abandoned if it:
+//
+//   - changes a value of more than 16 KB or about 64 separately stored elements, or more than 128 keys;
+//   - reads a value with expiring elements, or could deadlock on an undeclared key;
+//   - calls a command that is not in undoableCommands, or uses math.random, redis.log or a setting of cjson;
+//   - computes for more than a few milliseconds, or spends 100 ms in commands.
+//
+// Until then, SCRIPT KILL replies NOTBUSY, and statistics can count the first commands twice. No speculative run is
+// tried with CLIENT TRACKING, MONITOR or subkey notifications, or on a writable replica. No script runs in parallel
+// inside MULTI, or with more than 1,000 arguments. Functions do not with lua-enable-deprecated-api, or once they have
+// modified a variable of their library.
+//
+// SCRIPT KILL also ends a synchronous debugging session. Scripts in an AOF of Redis 6 or older are executed when it is
+// loaded.
 package scripting

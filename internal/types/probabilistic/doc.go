@@ -6,4 +6,8 @@
 //
 // Each value is one block of bytes; see package object. The hash functions and the data layouts match RedisBloom, so
 // that values can be exchanged with Redis.
+//
+// A Bloom filter that does not scale takes 1.4 bits less per item. One that Redis has created keeps Redis's sizes,
+// however small it is. A cuckoo filter's capacity is its number of one-byte slots. A Top-K counter takes 8 bytes, and
+// an increment is at most 100,000.
 package probabilistic

@@ -20,4 +20,23 @@
 // A rule saves slightly more state than in RedisTimeSeries, in bits that the latter ignores; see save.go.
 //
 // A [Query] reads a range of samples, optionally filtered and aggregated, in bounded steps.
+//
+// # Details of the commands
+//
+//   - A rule survives RENAME, SWAPDB, restarts and migrations. RENAME needs write access to the other ends of a key's
+//     rules.
+//   - A rule's write counts as a change of the destination, and publishes ts.add:dest. A change of the open bucket does
+//     not, so a tracked reply to LATEST is invalidated at once.
+//   - If retention has freed a part of a bucket, a replaced value still counts for min, max and range. A closed bucket
+//     of range, avg, twa, a deviation or a variance stays unchanged. After loading a file from Redis, a rule recomputes
+//     from the remaining samples until the source frees its next chunk.
+//   - A rule's standard deviation is less precise than a query's if the values are nearly equal.
+//   - A long query of one series reads it as it was at the start. A label query reads a few series at a time if it has
+//     more than about 1,000 for TS.MGET, or 50 for TS.MRANGE. It gets TRYAGAIN if the database is flushed or swapped
+//     meanwhile.
+//   - While a slot moves key by key, a command that needs a rule's key on the other node gets TRYAGAIN, and a label
+//     query may ignore LATEST.
+//   - The index of labels takes about 100 bytes per series, 40 per label and 140 per distinct label, plus the names. It
+//     counts in used_memory, but not in MEMORY USAGE.
+//   - In RESP2, values between -1 and 1 have an exponent: 0.5 is 5E-1.
 package timeseries

@@ -4,6 +4,10 @@
 // insert, and applies backpressure to writers when the backlog grows (link.go). Recall sampling repeats a few queries
 // with an exact search, to measure recall and to calibrate efSearch (recall.go). Neither job needs the gate (the global
 // big-reader lock) or the lock of a key.
+//
+// Sampling takes at most 2% of one core. Until ten searches have been sampled since the start, RECALL r means an
+// efSearch of 10/(1-r). Recall is measured against the stored vectors, so it ignores the error of quantization. VINFO
+// has the number of samples in recall-searches.
 package background
 
 import "runtime"

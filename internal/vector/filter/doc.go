@@ -16,5 +16,6 @@
 //
 // Values are numbers, strings, null and lists. True is 1 and false is 0. Unlike in Redis, no value is converted to
 // another kind: values of different kinds are unequal and have no order, and arithmetic on anything but numbers gives
-// NaN, which is false. Strings are ordered by their bytes, and integers are exact.
+// NaN, which is false. Strings are ordered by their bytes, and integers are exact. A string may have the escapes
+// of JSON and \'.
 package filter

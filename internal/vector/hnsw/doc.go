@@ -31,6 +31,7 @@
 // which a link appears twice or is still missing. Every link leads to a valid vector, because the slot of a deleted
 // node is reused only after all earlier searches have ended (epoch-based reclamation, see searcher). An insertion
 // searches for its neighbors without the lock, then holds the lock for a few microseconds to update the links.
+// The server runs long searches, and all searches while it is busy, at a low priority without locking the key.
 //
 // A Frozen is a point-in-time view for a slow reader such as a snapshot. For nodes that the reader has not reached,
 // writers copy the links before they change them, and the slots of deleted nodes are not reused.
@@ -45,7 +46,8 @@
 // The overhead per vector is about 175 bytes: 32 links of 4 bytes, 12 bytes of state, on average a third of 16
 // upper-level links, and unused space in the last chunk. Nodes are stored in arenas outside the Go heap (see store). A
 // graph reuses the slots of deleted vectors, and releases memory once more than an eighth of it is unused (array.go).
-// Node numbers do not change when that happens.
+// Node numbers do not change when that happens, so up to 8 bytes per removed element stay, and 16 for each field that
+// filters have cached.
 //
 // # Metrics and element types
 //

@@ -18,4 +18,8 @@
 //
 // The stream of a server that lacks these notes does not tell a client's deletion from that of a migration, so the
 // feed refuses a cluster of such servers.
+//
+// MIGRATE counts as a move if both nodes have the slot open. Checkpoints come between transactions, also while the
+// filters select nothing. The exception is a script that writes to several slots, of which one is being imported key by
+// key: it can have a checkpoint in its middle.
 package feed
