@@ -25,9 +25,9 @@
 // contradicts those of a majority is given up (fork.go, log_summary.go).
 //
 // Writers wait only for a majority, which slows them down when it lags in applying the log (pace.go), or when its logs
-// grow too long. A follower that falls far behind skips ahead to a snapshot (backlog.go). The limit for a
-// lagging majority starts at half of the speed at which it applies the log, rises while it keeps up, and ends after
-// eight election timeouts. A failover right after a sudden overload still waits for what had piled up by then.
+// grow too long. A follower that falls far behind skips ahead to a snapshot (backlog.go). The limit for a lagging
+// majority starts at half of the speed at which it applies the log, rises while it keeps up, and ends after eight
+// election timeouts. A failover right after a sudden overload still waits for what had piled up by then.
 //
 // # Reads
 //
@@ -62,7 +62,8 @@
 // The leader records a move after two election timeouts, or after 40 if nodes have only exchanged addresses. Until then
 // it refuses to remove a node, and replaces no lost disk. A copy has none of the original's standbys. Its nodes refuse
 // to start if raft-copy comes with an address of the original, is removed later, or is missing at a new address.
-// redis-backup refuses to continue the original's repository from a copy.
+// redis-backup refuses to continue the original's repository from a copy. A member that gets raft-copy and other
+// spellings of all addresses becomes a copy; the remedy is to remove the option and to empty its raft-dir.
 //
 // # Tests
 //

@@ -21,6 +21,6 @@
 //
 // Settings that have their default in the founder's files follow the defaults of later versions. The scripts of EVAL
 // are copied to the followers, which may evict them. After READONLY, SCRIPT LOAD on a follower loads a script on that
-// node alone. Each shard of a cluster has its own labels.
-// A Request replaces a user as a whole.
+// node alone. Each shard of a cluster has its own labels. The names and values of labels have 1 to 64 letters, digits
+// or "_./-". A Request replaces a user as a whole.
 package groupstate

@@ -19,4 +19,9 @@
 // token. Without one, a member that is in touch with its leader waits for a stranger to call and give the first proof.
 //
 // The groups of a Cluster log in to each other in the same way, but keep the keys in their logs.
+//
+// Without a join token, a new node can also use the members' masterauth, if its files define their masteruser. A node
+// cannot rejoin if both the password and the members have changed while it was down. The remedy is to give it the
+// current join token. Without one, the operator writes the current password to the file rescue in its raft-dir, and
+// afterwards deletes the user rescue.
 package nodeauth

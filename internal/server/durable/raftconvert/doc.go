@@ -10,6 +10,20 @@
 // thus depends only on the log up to it, and this package writes format 4 itself, without the encoders that follow the
 // current format.
 //
+// # What an operator does
+//
+// Converted nodes cannot connect to the others, so the group is down until a majority has started again. It keeps its
+// members and its replication ID.
+//
+//   - Before the conversion of format 1 or 2, give all nodes the same join token, or the same password of a user who
+//     may run ACL SETUSER.
+//   - If a conversion is interrupted or fails, start the node again. If its old files are damaged, move its raft-dir
+//     away once the others have a leader.
+//   - Afterwards, check the group's health, and run RAFT DIFF on each node. A group in format 1 gets its users and
+//     settings from the first leader's files. After formats 2 and 3, set import-mode and list-compress-depth again.
+//   - Finally, delete original-TIME in each raft-dir. Until then, there is a way back: stop all nodes, and put that
+//     directory in place of raft-dir. That loses the later writes.
+//
 // # Crashes
 //
 // The new files are written to a subdirectory, while the old ones are only read. Then the identity is replaced with one

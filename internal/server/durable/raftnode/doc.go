@@ -13,6 +13,9 @@
 // To the rest of the server, the leader is a master whose replies are held (engine/hold.go), and every other node is a
 // replica. docs/operations/durability.md describes the guarantees.
 //
+// Besides dump.rdb and an AOF, preload-file can found a group, and so can a sealed backup in appendonlydir with
+// "appendonly yes". A member ignores all these files.
+//
 // # Rare differences from a single server
 //
 //   - The leader's scan cursors fit in a signed 32-bit integer up to about 70 million keys, or 4,000 per slot in
