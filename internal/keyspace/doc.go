@@ -97,4 +97,15 @@
 //
 // Arenas count their blocks exactly. A stripe publishes its total when it is unlocked, and UsedMemory adds up the
 // totals. Eviction frees only what is needed: it ignores retired values, and finishes background freeing first.
+//
+// # Rejected designs for large values and snapshots
+//
+// Large values are in the same arenas as small ones. An arena of their own would always start with untouched pages, and
+// on the Go heap they would burden the collector. A COPY from a frozen value would let writers continue, but would show
+// an earlier state than the replication stream can express. Copying a large argument with instructions that bypass the
+// caches helped only on some processors.
+//
+// Only the main walker of a snapshot writes. Walkers that write under a mutex would have the same serial part, and
+// would each have to handle errors. A file per stripe would be a second format. The file is synced in the background,
+// and not with sync_file_range, which exists only on Linux and has no effect on some file systems.
 package keyspace

@@ -14,6 +14,13 @@
 // A cache beside protected keys is the exception: it shrinks for clients that might otherwise be disconnected, because
 // a reply may be the only copy of a protected value.
 //
+// Writers of such a server must keep pace with eviction, whatever maxmemory-eviction-tenacity says. Protected data that
+// outran it would stay above the limit for good.
+//
+// The server counts its own allocations, because resident memory lags behind deletions. Only near the capacity does it
+// also read the resident memory, once per millisecond, and collect garbage at once. A freed buffer would otherwise stay
+// resident while data grows into its place.
+//
 // # Details that the manual leaves out
 //
 // The capacity is the lowest limit of the cgroup and those above it, including memory.high. The server notices a change

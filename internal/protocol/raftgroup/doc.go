@@ -65,6 +65,23 @@
 // redis-backup refuses to continue the original's repository from a copy. A member that gets raft-copy and other
 // spellings of all addresses becomes a copy; the remedy is to remove the option and to empty its raft-dir.
 //
+// # Reasons for the pace, the lease and elections
+//
+// The size of a follower's backlog says little about its lag when values come from a disk. A follower that keeps
+// lagging therefore measures the bytes that it applies per second of work, and asks the leader for a share of that,
+// which rises until it lags again. Pausing writers whenever it lags would let a much faster leader overshoot each time.
+// A limit that is always in force would slow a healthy group whenever its commands change.
+//
+// The library's own lease counts ticks, and so outlasts a pause of the process. Without leases, ReadIndex would save an
+// fsync, but be a second mechanism. A promise not to vote lasts at most an election timeout, which is also how long a
+// node waits after a start, so none is stored. It grows with the round trip, so that a reset connection causes no
+// election on a slow network.
+//
+// A closed connection decides only when a node runs for election, never whether it may vote. An unfit node delays its
+// candidacy instead of refusing it, because it may hold the longest log. A leader that is paused or at maxclients keeps
+// leading, because the pause is meant to stop writes, and the clients would fill the next leader too. A node with a
+// broken dataset keeps voting while it gets a snapshot, or two such nodes would stop the group.
+//
 // # Tests
 //
 // The protocol and the write-ahead log run in a deterministic simulation with partitions, pauses, drifting clocks,

@@ -18,6 +18,10 @@
 //     input, so at most one link is unsettled.
 //  4. The relay resumes each session with its state and its unanswered input, which by rules 2 and 3 has had no effect.
 //
+// The limit on the replies in a receipt is 64 KB. The receipt enters the write buffer under the same lock as the write.
+// What a handler logs before its reply is known gets a mark instead, and a relay that finds the mark closes the
+// connection. Followers skip receipts, and replicas, backups and snapshots never see them.
+//
 // Raft's dissertation and RIFL (Lee et al., SOSP 2015) keep replies in a replicated table, because a client may retry
 // at any time. A relay asks within seconds, so the log is enough, and snapshots need not change.
 //

@@ -22,4 +22,15 @@
 //
 // The package uses no sockets and no clocks. See replication.c in Redis and
 // https://redis.io/docs/latest/operate/oss_and_stack/management/replication.
+//
+// # Rejected protections against rollbacks
+//
+//   - If a restarted master fetched the data back from a replica, anyone who may send PSYNC could write the dataset.
+//   - A replica that refused a Redis master that went backwards would never be promoted, because that master answers.
+//   - The master does not yield to a replica that calls late. That replica may have one write more than the master
+//     loaded, while the master has accepted thousands since.
+//   - Yielding on a guess, such as the larger offset of a Redis replica, costs an outage and mostly ends with the same
+//     data.
+//   - Holding back a restarted replica until its master may have returned prolongs the worst outages.
+//   - If a replica had to keep a copy before it synchronizes, a full disk would leave the master without a replica.
 package replication

@@ -8,6 +8,13 @@
 //	setting.go     lets value-compression follow the data to files and other servers
 //	report.go      the figures of INFO, and the warnings about data that does not fit
 //
+// Keys are evicted only after a sweep over all of them has saved little. The setting follows the data, so that what
+// fits while a server runs also fits when it is loaded.
+//
+// A dictionary is trained on the whole dataset. One for each kind of value would save more, but a snapshot mixes the
+// kinds, so the dataset would grow at a restart. A dictionary may hold fragments of deleted data, and never leaves the
+// process. Nodes of lists and streams have enough context, and use none.
+//
 // # Details that the manual leaves out
 //
 //   - Under an LFU policy, idle times are whole minutes.

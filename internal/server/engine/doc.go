@@ -48,6 +48,13 @@
 // EXEC locks the watched keys and the keys of all queued commands at once. If a queued command needs more than key
 // locks, EXEC holds the gate exclusively.
 //
+// # Offsets
+//
+// One offset cannot serve all readers: redis.set_repl makes the AOF differ from the stream, and held replies need a
+// counter that does not go back when a leader is deposed. BACKUP and slot exports do not read the replication stream,
+// because they would need a backlog and a second parser. The AOF is loaded outside the event loops, so its replayer
+// calls the handlers without a session.
+//
 // # Process stalls
 //
 // While the process is stalled, other servers may fail over. Every thread checks for a stall after each wait, before it

@@ -6,6 +6,9 @@
 //	keyspace    spills, borrows and promotes values, and counts those that could be spilled (cold.go)
 //	valuelog    stores them
 //
+// The store is a log, because slots of fixed sizes would need random writes, and strand space. Direct I/O avoids a
+// second copy in the page cache. Records are not compressed, because their dictionary may be gone when they are read.
+//
 // # Memory pressure
 //
 // A background goroutine spills values while less than a twentieth of maxmemory is free. It also makes room for

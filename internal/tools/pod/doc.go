@@ -13,6 +13,10 @@
 // that it knows it. Each pod is the end of a tunnel to its own server (package tunnel), and pod.dial reaches no other
 // server in another way. The servers and Sentinels cannot use the tunnels, and log in as users with few permissions.
 //
+// Three alternatives were rejected. A mere challenge instead of the tunnels could be relayed by a host in the middle.
+// Joining over the Raft bus would cover neither the jobs nor the other modes. Annotations cannot identify a pod's
+// files, because a ConfigMap changes under the pod with a delay.
+//
 // The servers themselves decide which of them has the best data (see docs/internals/deployment.md). A pod
 // steps in where a server cannot know of the others: a master with an empty volume does not start while another server
 // may have the data, and a replica gives a master that is restarting too some time to return.

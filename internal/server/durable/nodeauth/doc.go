@@ -18,6 +18,8 @@
 // A host that is dialed can test guesses against the caller's proof. The remedy is a Password that is a random join
 // token. Without one, a member that is in touch with its leader waits for a stranger to call and give the first proof.
 //
+// A password-authenticated key exchange would prevent offline guessing, but Go's library has none.
+//
 // The groups of a Cluster log in to each other in the same way, but keep the keys in their logs.
 //
 // Without a join token, a new node can also use the members' masterauth, if its files define their masteruser. A node

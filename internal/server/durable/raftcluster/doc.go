@@ -19,6 +19,13 @@
 // A join and an offer cannot be undone, so what they need is tested first (probe.go, preconditions.go). If one is stuck
 // nonetheless, the problem in RAFT STATUS names the way out (remedies.go).
 //
+// At maxmemory, a shard deletes imported copies before it evicts anything, since the import may still fail. A recovery
+// starts from the last table known to have committed. It must never forget a member, so shards join and leave only
+// while all nodes are up.
+//
+// Nodes get raft-cluster one at a time, so replay depends not on it but on the group's first table, which is in the
+// log. cluster-enabled in a single group changes only what clients are told and may send.
+//
 // The gate guards the slottable.Leader, so a table is logged in order with the writes, and the slot map changes with
 // it.
 //

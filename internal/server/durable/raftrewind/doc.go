@@ -22,4 +22,7 @@
 // FLUSHALL ends a rewind, as do changes of users, settings, scripts and indexes, any compaction rule, and the loss of
 // the new leader. So does a key above 8 MiB, or doubtful keys above 64 MiB or about 200,000 in number. A family must
 // fit in 8 MiB and 8,192 keys. During a rewind the node votes, but serves nothing.
+//
+// Rebuilding the keys from the node's own files was rejected: it would read them in full, and RENAME makes keys depend
+// on others.
 package raftrewind

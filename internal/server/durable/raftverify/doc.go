@@ -12,4 +12,7 @@
 //
 // A pass leaves out idle times, vector graphs, the iids-duplicates of streams and the contents of indexes. In the
 // background, it logs up to 64 KiB per second. RAFT VERIFY runs at full speed.
+//
+// A checksum of a snapshot would hold up compaction, and name no keys. A running checksum would cost every write, and
+// miss damage to untouched memory. A copy shares its source's vote, since it would repeat its fault.
 package raftverify

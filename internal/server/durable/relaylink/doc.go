@@ -15,6 +15,9 @@
 //
 // # Clients that give up
 //
+// A waiting command is dropped when its client leaves. Linearizability would allow it to run later, but a user whose
+// retry it overwrites sees a lost write.
+//
 // The commands of a client that has timed out must not run after its later ones (see netpoll.Hangup). They may be
 // waiting on either side or in the network, so the relay's report of a hangup overtakes the client's input. The leader
 // sends pings, and a pong follows the reports of all earlier hangups. Unless a recent ping has been answered, the

@@ -16,6 +16,13 @@
 // question. This covers idle periods, and reveals when the recorder is catching up. While no shard has
 // writes, the segments that say so become rare; see Archiver.heartbeat.
 //
+// # Outages
+//
+// In a cluster, the program knows the nodes by their IDs, and returns to SOURCE if none answers. A group that grows
+// into a cluster needs no new base. The program starts during an outage of the repository too, unless its options would
+// change the configuration. The longer writes wait in the spool, the more time each object covers, up to a minute.
+// After a failed base, the pause doubles up to 30 minutes.
+//
 // # Durable clusters
 //
 // A Raft group is one shard named repository.Single while its leader lacks raft-cluster, and a cluster while its leader

@@ -14,6 +14,37 @@
 // twins.go, intent.go). The keys that come out differently are corrected in the output (undo.go), or replaced in the
 // running source (repair.go).
 //
+// The repair reads the target's replication stream to apply the latest writes too, and replaces keys with WATCH and a
+// transaction. A deletion that --skip leaves out still removes what has expired since, so that new writes do not expire
+// with the old key. After a skipped command, RESTORE, RENAMENX and FT.CREATE replace what has their name, so an earlier
+// undo does not break the replay.
+//
+// # Writing to a target
+//
+// For a target, the data is read up to three times: to check, to write the expiry streams and destinations of
+// compaction rules, and to write the keys that depend on those. It is read only once if it has no such keys, is not
+// shifted, and fits in a sixteenth of --max-memory. If two restores build the same large value at once, the earlier one
+// fails.
+//
+// # Choosing the slots of a cluster
+//
+// A restore takes each slot from a position at which one shard had all of its keys: the shard's own position if the
+// samples on both sides of it have the slot, or if the later sample has it and the log shows that it had arrived; or
+// else before the first deletion that follows a sample, or at the earlier sample with the highest sequence. The stream
+// of the target shows the end of an atomic migration, in Vermilion with the note slots-imported. If keys have moved one
+// by one, but none after the position of either shard, the slot is taken from both.
+//
+// A sample can be older than the base with which a log begins. The log from that base to the next sample then shows
+// which slots have arrived or returned. A sample from before the first base of a shard names no recorded state, so a
+// slot that the log does not confirm comes from an earlier sample of its former owner. If the sample is in a gap
+// instead, that slot cannot be restored. list reads no payloads, so it offers only the times that can be restored
+// whatever the log shows.
+//
+// For an import, it takes the source at source_end, and the target where it has received exactly the keys that the
+// source has deleted by then. If the samples of two shards have a slot, the higher epoch wins, provided that the other
+// shard has given the slot up or was still a working master. Otherwise that shard may have been lost, and a restore
+// asks.
+//
 // # Details that the manual leaves out
 //
 //   - After --skip, a key that is written again inherits its old expiration time, and a second XGROUP CREATE fails

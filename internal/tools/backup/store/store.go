@@ -1,4 +1,8 @@
 // Package store keeps named, immutable objects in a directory or in an S3 bucket.
+//
+// Large objects are uploaded to S3 in parts, each with Content-MD5. The parts of a base are equal, and large enough
+// that 1,000 of them hold twice the memory of the source, including its tier. If that is more than 16 MiB, the current
+// part waits in the spool instead of memory. Downloads use parallel range requests, and resume those that break off.
 package store
 
 import (
