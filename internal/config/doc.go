@@ -19,6 +19,10 @@
 // change, for example by listening on another port, registers a hook with OnChange. Set stores all values and then
 // calls the hooks. If a hook fails, Set restores the old values and calls the hooks again.
 //
+// CONFIG REWRITE updates a parameter's first line, and removes further ones. It replaces aliases, comments out obsolete
+// lines, and always writes save, dir and latency-tracking-info-percentiles. Includes can be nested up to 100 levels
+// deep.
+//
 // # Compatibility with Redis
 //
 // Deployment scripts and Redis's own tests depend on quirks such as these:

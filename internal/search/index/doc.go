@@ -17,6 +17,16 @@
 // A [Snapshot] is a point-in-time view of all segments, including the open segment, so a document is searchable as soon
 // as Put returns. Taking a snapshot holds the index lock for microseconds.
 //
+// # Memory
+//
+// The usable memory is maxmemory minus used_memory_startup. Deleted documents are freed when they make up half of a
+// segment, or a quarter with maxmemory. Writers pause if pending merges hold over 1/12 of the usable memory. An index's
+// write buffer takes up to 1/32 of it, and all of them together up to 1/8, plus 4 KB per index.
+//
+// The memory of deleted vectors is reused, and freed once an eighth is unused, except for 8 bytes each. Doc values
+// (doc_table_size_mb) are free for plain numbers and lowercase sortable texts. Others are stored once per segment, plus
+// up to 8 bytes per document.
+//
 // # Persistence and failures
 //
 // Flushed segments and HNSW links can be saved with the keys, so that a restart need not analyze all documents again

@@ -20,6 +20,11 @@
 // the catalogs and sends each master the entries that are newer than the master's own. Reconciliation runs before each
 // change, when a query finds differing definitions, and periodically.
 //
+// Versions need no synchronized clocks. A node remembers about a thousand drops individually, and older ones as a
+// single version. Definitions from Redis's files count as oldest, and the longer of two wins. A definition over 512 MB
+// cannot be transferred. A coordinator checks permissions against the newest definition, so it answers TRYAGAIN if it
+// has not received that within two seconds.
+//
 // The package also makes two decisions that depend on all nodes: when to switch to the new index after FT.CREATE ...
 // REPLACE (the cutover), and when a temporary index expires.
 package coordinator

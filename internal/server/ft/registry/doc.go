@@ -21,6 +21,13 @@
 // replicas receive these commands (persist.go). In a cluster each definition also has a version (versions.go), so that
 // newer definitions from other nodes can replace older ones (install.go).
 //
+// A definition from Redis has the defaults for MINSTEMLEN, MIN_PHONETIC_TERM_LEN and MULTI_TEXT_SLOP. Redis cannot load
+// these options, so they are stored only if they differ. If a temporary index is dropped during a REPLACE, only the
+// documents of the new definition are deleted, even with DD.
+//
+// At a start, the server reindexes the newest documents (up to 65,536) and changed ones, and FT.INFO waits for 0.1
+// seconds. INFO search counts the others in search_documents_indexed_by_file and search_vectors_linked_by_file.
+//
 // # Locking
 //
 // The gate is the server's big-reader lock. Unless documented otherwise, functions that change definitions require the
