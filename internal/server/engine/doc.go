@@ -48,6 +48,21 @@
 // EXEC locks the watched keys and the keys of all queued commands at once. If a queued command needs more than key
 // locks, EXEC holds the gate exclusively.
 //
+// # One implementation for every role
+//
+// A single server, a replica, a cluster node and a Raft node differ only in the source of their writes, so each of
+// these tasks is implemented once:
+//
+//   - [Engine.Become] changes the role, with all its effects.
+//   - [Session.Refusal] refuses a command, also in a transaction or script.
+//   - [Applier] applies a master's stream or the Raft log.
+//   - readahead.Window reads cold values before their commands run.
+//   - Persistence.Replace replaces the dataset.
+//   - changelog.Log knows the dataset's position, and how much has committed.
+//   - A dataset.Section holds state outside the keys.
+//   - Config.Sharded says whether keys are divided by slots, and Config.Failover who decides a failover.
+//   - layout.Layout has the shards and slots of either kind of cluster.
+//
 // # Offsets
 //
 // One offset cannot serve all readers: redis.set_repl makes the AOF differ from the stream, and held replies need a

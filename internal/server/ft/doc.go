@@ -38,6 +38,12 @@
 // match is computed. A document can be miscounted only if MIGRATE moves keys back from an importing node, or if a slot
 // moves key by key there, back and there again during one query.
 //
+// # Limits that only extreme values reach
+//
+// A field's WEIGHT is limited to ±(2^32-1), and its EPSILON to the largest FLOAT32. A larger one in a definition from
+// Redis is reduced, and that is logged. Other integers in a schema, and SLOP, are limited to 2^31-1, and KNN to 2^58.
+// For EF_RUNTIME, WINDOW and timeouts, values above 2^31-1 act as that.
+//
 // # Rare cases in queries
 //
 //   - A fuzzy stop word such as %with% is left out only if the query requires other words.
