@@ -19,7 +19,7 @@
 // Log is the only type with its own lock. Users and roles may be read concurrently, and are changed only while the gate
 // (the global big-reader lock) is held exclusively.
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 //   - If a command has replaced the default user's password, the saved line revokes that of requirepass with "#HASH
 //     !HASH". Such a line is accepted only with that requirepass; see [Users.WithRevocation].

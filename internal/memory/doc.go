@@ -21,7 +21,7 @@
 // also read the resident memory, once per millisecond, and collect garbage at once. A freed buffer would otherwise stay
 // resident while data grows into its place.
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 // The capacity is the lowest limit of the cgroup and those above it, including memory.high. The server notices a change
 // within five seconds. Without maxmemory and eviction, the limit is the capacity less 40 MiB, divided by 1.16. Writes

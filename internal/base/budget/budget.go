@@ -18,7 +18,7 @@
 //
 // docs/reference/limits.md describes the limits for operators.
 //
-// # What the manual leaves out
+// # Limits and rare cases
 //
 //   - Beyond the base limit, a command gets 16 steps for each byte that it reads, and 1,024 for each document or
 //     vector. Phrases and scorers may read about 4 million term positions per document. ARGREP always has enough steps

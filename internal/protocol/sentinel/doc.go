@@ -50,7 +50,7 @@
 //   - If the promoted replica fails before the other replicas follow it, the failover ends at once, so that a new
 //     failover can replace that replica.
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 //   - A replica is passed over if it lost its link ten times down-after-milliseconds before the master failed. SENTINEL
 //     FAILOVER can promote a former master if no replica is left.

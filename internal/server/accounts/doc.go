@@ -23,7 +23,7 @@
 //
 // Unless noted otherwise, the caller must be inside the gate.
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 //   - The limits cover the connections through a group's proxy port too. Roles have no limits.
 //   - The exempt commands still count toward the share of CPU time. That time is elapsed time, so on an overloaded

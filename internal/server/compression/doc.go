@@ -15,7 +15,7 @@
 // kinds, so the dataset would grow at a restart. A dictionary may hold fragments of deleted data, and never leaves the
 // process. Nodes of lists and streams have enough context, and use none.
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 //   - Under an LFU policy, idle times are whole minutes.
 //   - Memory is short above 90% of maxmemory, or without that above half of the machine's memory, and when a stripe is

@@ -7,7 +7,7 @@
 // state that is safe to read while other loops run commands: the census (census.go), atomics, state with a lock of its
 // own, and state that changes only while the gate is held exclusively.
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 //   - A scrape pauses the loops for at most 5% of the time. A hung server does not answer /healthz.
 //   - Of redis_exporter's metrics, these are missing: its own, the main thread's CPU times, the cluster's message

@@ -37,7 +37,7 @@
 // SAVE, DEBUG and shutdown wait for the disk with the gate held exclusively. The disk writes caused by FLUSHALL and by
 // "CONFIG SET appendonly no" run in the background, and only the calling client waits for them.
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 // Snapshots:
 //

@@ -8,7 +8,7 @@
 // The handshake, the backlog and the comparison of two datasets are in protocol/replication. Sentinel, package gossip
 // or an operator decides which server is the master.
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 // Synchronization:
 //

@@ -32,7 +32,7 @@
 // A record that cannot be read ends the process without saving, as faulty memory would. Going on would mean to serve,
 // save or replicate a dataset that lacks a value, and the RDB file, the AOF or the other nodes still have it.
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 //   - The values for a pipeline, a replication stream, the AOF or the journal are read ahead, many at once.
 //   - Values are also read under a lock by DEBUG DIGEST, by a command that finds a key expired and reports its value to

@@ -45,7 +45,7 @@
 // Sources: the behavior of redis-benchmark 7.0.15; Redis 7.0 src/redis-benchmark.c; HdrHistogram's percentile and
 // linear iterators.
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 //   - An error reply ends the run with status 1. An unknown test beside a valid one causes a warning.
 //   - --dbnum also applies before a -u without a database, and with --cluster. --precision 0 means 1.

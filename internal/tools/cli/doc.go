@@ -19,7 +19,7 @@
 // Fatal errors are returned as *exitError up to Main, which prints them. errConnLost means that the connection is
 // unusable and the caller may reconnect.
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 //   - With -e, an error inside the reply of EXEC counts too, and --cluster call first tries all nodes.
 //   - After AUTH or HELLO, a failed setup is tried again. A login by command is repeated after a redirection or a

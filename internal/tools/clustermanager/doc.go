@@ -11,7 +11,7 @@
 // Results are printed with the wording and order of redis-cli 7.0.15 (src/redis-cli.c), because scripts parse them.
 // Advice to the user, such as how to solve a problem, may be worded differently.
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 //   - A database other than 0 is an error. An atomic migration is tried three times.
 //   - A key that is on both nodes of a migration is accepted only if the source still owns the slot, and the copies

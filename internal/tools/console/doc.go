@@ -81,7 +81,7 @@
 // A job belongs to the console process, so it continues when the browser is closed. When the console shuts down, the
 // job stops before the next slot. The "fix" action repairs a slot whose migration was interrupted.
 //
-// # Behavior that the manual leaves out
+// # Limits and rare cases
 //
 //   - Logins: without --proxy, all users behind a proxy share one limit on wrong passwords. --name prevents DNS
 //     rebinding. A user who may not use the database of the address starts in the first one that is allowed. The

@@ -15,7 +15,7 @@
 // Some decisions, such as a vote, must survive a crash. Messages and replies that follow such a decision wait until it
 // is on disk, while all other work continues (file.go).
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 //   - nodes.conf.latest may have the last second of changes after a crash. It is ignored if nodes.conf is replaced.
 //   - A node proves a password to be admitted, but does not send it. Members stay members after a change of password.

@@ -45,7 +45,7 @@
 // shard has given the slot up or was still a working master. Otherwise that shard may have been lost, and a restore
 // asks.
 //
-// # Details that the manual leaves out
+// # Limits and rare cases
 //
 //   - After --skip, a key that is written again inherits its old expiration time, and a second XGROUP CREATE fails
 //     until it is skipped too. --skip with --on-conflict replace first waits up to five minutes for the backup to reach
