@@ -280,3 +280,28 @@ func TestRelayFollowsTheMembers(t *testing.T) {
 		}
 	})
 }
+
+// A worker whose link lags is passed over until the link has answered. By then, the leader may be handing over.
+func TestFormerLeaderGivesNoJobAway(t *testing.T) {
+	simulate(t, grouptest.Options{}, func(t *testing.T, s *stage) {
+		worker, leader := s.dial(s.startRelay().addr), s.AwaitHealthy(t)
+		send(t, worker, "BLPOP jobs 0")
+		time.Sleep(300 * time.Millisecond)
+		s.world.Block(s.app, host(leader))
+		time.Sleep(200 * time.Millisecond)
+		s.Must(t, "RPUSH", "jobs", "a", "b")
+
+		for _, n := range s.Others(leader) { // the handover waits for the last write
+			s.world.SetDistance(host(leader), host(n), 100*time.Millisecond)
+		}
+		send(t, s.dial(leader.Addr), "SET last write", "RAFT TRANSFER")
+		for c := s.dial(leader.Addr); c.Info(t, "role") == "master"; {
+			time.Sleep(time.Millisecond)
+		}
+		s.Heal()
+
+		wantReplies(t, worker, "jobs a")
+		s.Transfer(t, leader)
+		oracle.Want(t, worker, "b", "LRANGE", "jobs", "0", "-1")
+	})
+}

@@ -152,6 +152,9 @@ func (b *Blocked) reserve(c *command.Ctx) {
 func serveWaiter(waiter *keyspace.Waiter, w *keyspace.Worker, _ keyspace.Key) bool {
 	b := waiter.Owner.(*Blocked)
 	l := b.Session.Loop.Engine.LoopOf(w)
+	if b.awaitsNextLeader() {
+		return false
+	}
 	if !b.checksHangup {
 		return !b.MayHaveHungUp() && l.serve(b)
 	}
@@ -159,6 +162,12 @@ func serveWaiter(waiter *keyspace.Waiter, w *keyspace.Worker, _ keyspace.Key) bo
 	served := l.serve(b)
 	l.serving.WaitingClient = nil
 	return served
+}
+
+// awaitsNextLeader reports whether b would write on a node that has stopped leading. Its session stays until the
+// handover is complete, but nothing is logged any more.
+func (b *Blocked) awaitsNextLeader() bool {
+	return b.Session.Loop.Engine.Conditions.Any(NotLeader) && b.row.Flags&cmdtable.Write != 0
 }
 
 // ServeOnLoop passes w.Ready to an event loop, which wakes the commands that are blocked on those keys. It is for

@@ -85,7 +85,7 @@ func (l *Loop) retryBlocked(b *Blocked) {
 	if b.Done.Load() { // another loop has served the command, and its reply is in this loop's mailbox
 		return
 	}
-	if l.Engine.writesPaused(b.Keys[0]) || b.MayHaveHungUp() {
+	if l.Engine.writesPaused(b.Keys[0]) || b.awaitsNextLeader() || b.MayHaveHungUp() {
 		b.retryAt = w.Now + recheckMs
 		l.addTimeout(b)
 		return
