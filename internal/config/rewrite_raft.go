@@ -67,7 +67,11 @@ func (c *Config) StandaloneText(o RewriteOptions) (string, error) {
 	default:
 		d.Port = c.RaftProxyPort
 	}
-	d.Appendonly = len(c.Save) == 0
+	configured, err := c.readWithOverrides(old) // a node turns appendonly off after loading
+	if err != nil {
+		return "", err
+	}
+	d.Appendonly = configured.Appendonly || len(c.Save) == 0
 	isRaft := func(p *Param) bool { return strings.HasPrefix(p.Name, "raft-") }
 	old = RewriteText(old, func(w *Rewriter) {
 		for _, p := range d.params {

@@ -83,6 +83,22 @@ func TestDeletedUserDoesNotReturnByHand(t *testing.T) {
 	})
 }
 
+func TestDissolvedGroupReturnsToItsAOF(t *testing.T) {
+	playStory(t, func(s *site) {
+		a := s.machine("a")
+		a.configure("requirepass "+password, "appendonly yes")
+		s.must(a.start())
+		s.must(a.send("SET", "k", "single"))
+		s.must(inOrder(asNodeOf("orders", "a", "save 3600 1"), (*machine).restart)(a))
+		s.mustReach(func(*site) error { return a.send("SET", "k", "group") })
+		s.must(a.send("RAFT", "DISSOLVE"))
+		a.AwaitExit()
+		s.must(a.restart())
+		s.mustReach(allOf(wantOnAll("a", exactly, "appendonly yes", "CONFIG GET appendonly"),
+			wantOnAll("a", exactly, "group", "GET k")))
+	})
+}
+
 func TestNodesRecordTheirMembers(t *testing.T) {
 	playStory(t, func(s *site) {
 		twoRegions(s)
