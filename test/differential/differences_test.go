@@ -642,7 +642,7 @@ func TestDiffTLSFilesOfOpenSSL(t *testing.T) {
 		create + "rsa-pss;pkey -in plain.key -out c.key": "openssl req",
 		encrypt + "-v1 PBE-SHA1-3DES":                    "openssl pkcs8",
 		encrypt + "-scrypt":                              "openssl pkcs8",
-		encrypt + ";x509 -in c.crt -trustout -out c.crt": "openssl x509",
+		encrypt + ";x509 -in c.crt -trustout -out c.crt": "openssl storeutl",
 	} {
 		dir := t.TempDir()
 		for line := range strings.SplitSeq(script, ";") {

@@ -111,13 +111,45 @@ func TestCertificatesThatOpenSSLRefuses(t *testing.T) {
 	}
 }
 
+func TestNameConstraintsCoverSubjects(t *testing.T) {
+	organization, err := asn1.Marshal(pkix.Name{Organization: []string{"Shop"}}.ToRDNSequence())
+	base := asn1.RawValue{Class: asn1.ClassContextSpecific, Tag: 4, IsCompound: true, Bytes: organization}
+	onlyShop, constraintErr := asn1.Marshal(nameConstraints{Permitted: []subtree{{base}}})
+	if err := errors.Join(err, constraintErr); err != nil {
+		t.Fatal(err)
+	}
+	root := issue(t, "root CA", nil, nil)
+	forDomain := issue(t, "domain CA", root, func(c *issued) { c.cert.PermittedDNSDomains = []string{"good.test"} })
+	forShop := issue(t, "shop CA", root, func(c *issued) {
+		c.cert.ExtraExtensions = []pkix.Extension{{Id: oidNameConstraints, Value: onlyShop}}
+	})
+	cas := root.text() + forDomain.text() + forShop.text()
+	server := issue(t, "server", root, nil).endpoint(t, cas)
+	for _, c := range []struct {
+		ca                 *issued
+		name, organization string
+		isTrusted          bool
+	}{
+		{forDomain, "db.good.test", "Any", true},
+		{forDomain, "app", "Any", true},
+		{forDomain, "db.nogood.test", "Any", false},
+		{forShop, "app", "shop", true},
+		{forShop, "app", "Shopping", false},
+	} {
+		leaf := issue(t, c.name, c.ca, func(i *issued) { i.cert.Subject.Organization = []string{c.organization} })
+		if got := connects(t, leaf.endpoint(t, cas), server); got != c.isTrusted {
+			t.Errorf("%s is trusted: %v", leaf.cert.Subject, got)
+		}
+	}
+}
+
 func TestUnusableAuthorities(t *testing.T) {
 	ca := issue(t, "root CA", nil, nil).text()
 	for want, c := range map[string]Client{
 		"is damaged":       {CACert: saved(t, ca+strings.Replace(ca, "MII", "M!I", 1))},
 		"certificate 2":    {CACert: saved(t, ca+strings.Replace(ca, "MII", "AII", 1))},
 		"openssl rehash":   {CACertDir: filepath.Dir(saved(t, ca))},
-		"openssl x509 -in": {CACert: saved(t, ca+strings.ReplaceAll(ca, " CERT", " TRUSTED CERT"))},
+		"openssl storeutl": {CACert: saved(t, ca+strings.ReplaceAll(ca, " CERT", " TRUSTED CERT"))},
 	} {
 		if _, err := c.Config(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)

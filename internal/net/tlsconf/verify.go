@@ -82,6 +82,9 @@ func (p purpose) check(chain []*x509.Certificate) error {
 			return refuse("keyUsage")
 		case i == 0 && !p.suitsNetscapeType(cert):
 			return refuse("nsCertType")
+		case !allowsNames(cert, chain[:i]):
+			return fmt.Errorf("the nameConstraints of the CA %.100q rule out the certificate %.100q", cert.Subject,
+				chain[0].Subject)
 		}
 	}
 	return nil
