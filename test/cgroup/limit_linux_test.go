@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/memory"
 	"vermilion/test/oracle"
 )
 
@@ -73,8 +74,9 @@ func TestCacheWithoutMaxmemory(t *testing.T) {
 	for i := range 3 * capacity / valueSize {
 		c.Must(t, "SET", strconv.Itoa(i), value)
 	}
-	if used := c.InfoInt(t, "used_memory"); used < capacity/2 {
-		t.Errorf("the cache holds only %d MiB", used/mib)
+	used := c.InfoInt(t, "used_memory")
+	if needed := memory.NewLimit(memory.Settings{Maxmemory: used}).Needed(); needed < capacity*9/10 {
+		t.Errorf("the cache holds %d MiB, for which the sizing rule asks only %d", used/mib, needed/mib)
 	}
 }
 
