@@ -80,7 +80,8 @@ func TestReleasedTargetIsNotOverwritten(t *testing.T) {
 		source, target := serve(t, tooltest.Ours(t)), serve(t, tooltest.Ours(t))
 		from, to := source[0].Client(t), target[0].Client(t)
 		from.Must(t, "SET", "session", "1", "EX", "5000")
-		r := start(t, "--close-source=false", "--pause", "1s", source.address(), target.address())
+		from.Must(t, "ACL", "SETUSER", "app", "on", ">secret")
+		r := start(t, "--users", "--close-source=false", "--pause", "1s", source.address(), target.address())
 		r.awaitOutput("replicating changes")
 		to.Must(t, "ACL", "SETUSER", "default", "-unlink")
 		r.Signal(syscall.SIGUSR1)
@@ -101,6 +102,7 @@ func TestReleasedTargetIsNotOverwritten(t *testing.T) {
 		if ttl, _ := to.Must(t, "TTL", "session").Int(); ttl <= 0 || ttl > 5000 {
 			t.Errorf("the TTL is %d s", ttl)
 		}
+		to.Must(t, "AUTH", "app", "secret")
 	})
 }
 

@@ -86,7 +86,7 @@ func TestGroupStaysClosedAfterFailover(t *testing.T) {
 func TestClustersAreClosed(t *testing.T) {
 	t.Parallel()
 	test := func(t *testing.T, masters site) {
-		r := start(t, "--cutover", "0", masters.address(), serve(t, tooltest.Ours(t)).address())
+		r := start(t, "--cutover", "0", "--pause", "1s", masters.address(), serve(t, tooltest.Ours(t)).address())
 		r.awaitExit(0)
 		r.awaitOutput("the source has no clients left")
 		for i, slot := range []int{0, 16383} {
@@ -119,6 +119,56 @@ func TestReturningClient(t *testing.T) {
 		r.Signal(syscall.SIGINT)
 		r.awaitExit(0)
 		r.awaitOutput("may still have clients")
+	})
+}
+
+// An application that is idle during the cutover comes back later, while the name may still lead to the source.
+func TestQuietClient(t *testing.T) {
+	t.Parallel()
+	tooltest.Simulate(t, func(t *testing.T) {
+		source, target := serve(t, tooltest.Ours(t)), serve(t, tooltest.Ours(t))
+		subscribed(t, source[0])
+		r := start(t, "--cutover", "0", source.address(), target.address())
+		r.awaitOutput("the target is complete")
+		time.Sleep(50 * time.Second)
+		subscriber := subscribed(t, source[0])
+		r.awaitExit(0)
+		wantDisconnected(t, subscriber)
+	})
+}
+
+func TestClosedSourceIsNotCopiedAgain(t *testing.T) {
+	t.Parallel()
+	tooltest.Simulate(t, func(t *testing.T) {
+		source, target := serve(t, tooltest.Ours(t)), serve(t, tooltest.Ours(t))
+		source[0].Client(t).Must(t, "SET", "order", "pending")
+		start(t, "--cutover", "0", "--pause", "1s", source.address(), target.address()).awaitExit(0)
+		c := target[0].Client(t)
+		c.Must(t, "SET", "order", "paid")
+		for _, option := range []string{"--users", "--flush", "--replace"} {
+			r := start(t, option, "--cutover", "0", source.address(), target.address())
+			r.awaitExit(1)
+			r.awaitOutput("a cutover has closed the source")
+		}
+		oracle.Want(t, c, "paid", "GET", "order")
+	})
+}
+
+func TestReopenNamesAReplicaThatIsDown(t *testing.T) {
+	t.Parallel()
+	tooltest.Simulate(t, func(t *testing.T) {
+		master := serve(t, tooltest.Ours(t))[0]
+		replica := serve(t, tooltest.Ours(t), "--replicaof", master.HostPort())[0]
+		oracle.AwaitPart(t, master.Client(t), "state=online", "INFO", "replication")
+		sentinel := tooltest.StartSentinel(t, tooltest.Ours(t))
+		c, address := sentinel.Client(t), strings.Fields(master.HostPort())
+		c.Must(t, "SENTINEL", "MONITOR", "m", address[0], address[1], "1")
+		oracle.AwaitPart(t, c, "slaves=1", "INFO", "sentinel")
+		replica.Kill()
+		oracle.AwaitPart(t, master.Client(t), "connected_slaves:0", "INFO", "replication")
+		r := start(t, "--reopen", "sentinel://"+sentinel.Addr+"/m")
+		r.awaitExit(0)
+		r.awaitOutput("cannot reopen the replica " + replica.Addr)
 	})
 }
 

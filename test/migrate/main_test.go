@@ -3,6 +3,7 @@ package migrate
 import (
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"testing"
@@ -46,7 +47,22 @@ func start(t *testing.T, args ...string) *tool {
 		}
 	})
 	r.Tool = tooltest.Command{Program: "redis-migrate", Args: args, Stdout: &r.out, Stderr: &r.out}.Start(t)
+	if !tooltest.IsSimulated(t) && !slices.Contains(args, "--pause") {
+		go r.interruptDisconnecting()
+	}
 	return r
+}
+
+// interruptDisconnecting saves the minute for which the tool disconnects the source's clients after a cutover.
+func (r *tool) interruptDisconnecting() {
+	for !strings.Contains(r.output(), "you may press Ctrl-C") {
+		select {
+		case <-r.Ended():
+			return
+		case <-time.After(50 * time.Millisecond):
+		}
+	}
+	r.Signal(syscall.SIGINT)
 }
 
 // awaitOutput waits until the tool has printed text.

@@ -55,3 +55,14 @@ func TestDryRunComparesUsersAndSettings(t *testing.T) {
 	start(t, "--dry-run", "--users", source.address(), target.address()).awaitExit(0)
 	oracle.Want(t, target[0].Client(t), "default", "ACL", "USERS")
 }
+
+func TestUsersOfEveryMaster(t *testing.T) {
+	t.Parallel()
+	tooltest.Simulate(t, func(t *testing.T) {
+		masters, target := cluster(t, tooltest.Ours(t), 2), serve(t, tooltest.Ours(t))
+		masters[0].Client(t).Must(t, "ACL", "SETUSER", "first")
+		masters[1].Client(t).Must(t, "ACL", "SETUSER", "second")
+		start(t, "--users", "--once", masters.address(), target.address()).awaitExit(0)
+		oracle.Want(t, target[0].Client(t), "default first second", "ACL", "USERS")
+	})
+}

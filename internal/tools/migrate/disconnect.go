@@ -17,7 +17,9 @@ import (
 
 const (
 	disconnectInterval = 500 * time.Millisecond
-	defaultQuietPeriod = 5 * time.Second // longer than the delay with which client libraries reconnect
+	// defaultQuietPeriod is the time in which the user changes the name. A client that is idle until then does not
+	// reconnect, so its absence proves nothing.
+	defaultQuietPeriod = time.Minute
 
 	manualDisconnect = "once the applications are pointed to the target, send CLIENT KILL TYPE normal and CLIENT " +
 		"KILL TYPE pubsub to each node of the source"
@@ -62,6 +64,7 @@ func (m *migration) disconnectClients(conns map[string]*remote.Conn) {
 	}()
 	quiet, began := cmp.Or(m.Pause, defaultQuietPeriod), time.Now()
 	end, remindAt := began.Add(m.Pause), began.Add(progressInterval)
+	hasExplained := false
 	for {
 		clients := m.disconnectOnce(conns)
 		now := time.Now()
@@ -77,6 +80,10 @@ func (m *migration) disconnectClients(conns map[string]*remote.Conn) {
 		case len(clients) > 0 && now.Sub(began) > quiet+m.RetryTimeout:
 			m.report.warn("clients still connect to the source, such as %s; %s", clients[0], manualDisconnect)
 			return
+		case len(clients) > 0 && !hasExplained:
+			m.report.logf("disconnecting the source's clients until none has come for %v. Once they all use the "+
+				"target, you may press Ctrl-C", quiet)
+			hasExplained = true
 		case len(clients) > 0 && now.After(remindAt):
 			m.report.logf("%d clients have connected to the source again, such as %s", len(clients), clients[0])
 			remindAt = now.Add(progressInterval)

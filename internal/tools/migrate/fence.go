@@ -122,7 +122,8 @@ func (c *client) proveClosed() error {
 	}
 }
 
-// replicas returns the addresses of the masters' replicas. Those of a Raft group are all its nodes.
+// replicas returns the addresses of the masters' replicas. Those of a Raft group are all its nodes. A Sentinel also
+// knows the replicas that are down.
 func (c *client) replicas() (hosts []string, err error) {
 	if c.endpoint.IsGroup() {
 		isMaster := func(host string) bool { return slices.Contains(c.masters(), host) }
@@ -139,7 +140,9 @@ func (c *client) replicas() (hosts []string, err error) {
 			}
 		}
 	}
-	return hosts, nil
+	hosts = append(hosts, c.endpoint.KnownReplicas()...)
+	slices.Sort(hosts)
+	return slices.Compact(hosts), nil
 }
 
 // eachServer calls change for each server that has settings and users of its own: the masters, and except in a Raft
@@ -187,8 +190,14 @@ type fence struct {
 const manualCutover = "To cut over by hand, pass --close-source=false, and stop all writers first, or block them " +
 	"with --pause. Then restart the applications at the target"
 
-func (o *Options) reopenAdvice() string {
-	return "to undo that, run: redis-migrate --reopen " + o.From.String()
+func (o *Options) reopenAdvice() string { return "to undo that, " + reopenCommand(o.From) }
+
+func reopenCommand(e *Endpoint) string {
+	command := "redis-migrate --reopen " + e.Operand()
+	if e.TLS || e.Password != "" {
+		return "run this with the server's login and TLS options: " + command
+	}
+	return "run: " + command
 }
 
 // planClosing decides whether the cutover closes the source, and checks that it can.
@@ -232,12 +241,14 @@ func (m *migration) planClosing(to *client) error {
 // checkClosing returns why the masters cannot be closed to writes. It changes nothing.
 func (c *client) checkClosing() error {
 	for _, host := range c.masters() {
-		info, err := c.info(host, "replication")
-		if err != nil {
+		info, err := c.info(host)
+		switch {
+		case err != nil:
 			return err
-		}
-		if info["role"] == "slave" && !c.endpoint.FailsOver() {
+		case info["role"] == "slave" && !c.endpoint.FailsOver():
 			return errors.New("it is a replica, whose master takes the writes")
+		case info["vermilion_version"] == "0.1.0" && c.endpoint.IsGroup():
+			return errors.New("a Raft group of Vermilion 0.1.0 ignores min-replicas-to-write")
 		}
 		n, err := c.on(host).number(minReplicas)
 		if err == nil {
@@ -284,7 +295,7 @@ func (m *migration) closeSource() error {
 		}
 	}
 	if err := from.proveClosed(); err != nil {
-		return fmt.Errorf("closing the source to writes: %w", err)
+		return fmt.Errorf("closing the source to writes: %w. %s", err, manualCutover)
 	}
 	m.fence.history = from.historyToken()
 	m.report.logf("closed the source to writes; %s", m.reopenAdvice())
@@ -360,11 +371,16 @@ func (m *migration) reopenSource() error {
 // checkOpen returns an error if an earlier cutover has closed the target. The operands may have been swapped by
 // mistake, so the tool does not reopen it unasked.
 func (m *migration) checkOpen(to *client) error {
-	for _, host := range to.masters() {
-		if n, err := to.on(host).number(minReplicas); err == nil && n >= closedOffset {
-			return fmt.Errorf("a cutover has closed the target to writes; to use it again, run: redis-migrate "+
-				"--reopen %s", m.To)
-		}
+	if to.isClosed() {
+		return fmt.Errorf("a cutover has closed the target to writes; to use it again, %s", reopenCommand(m.To))
 	}
 	return nil
+}
+
+// isClosed reports whether a cutover has closed one of the masters.
+func (c *client) isClosed() bool {
+	return slices.ContainsFunc(c.masters(), func(host string) bool {
+		n, err := c.on(host).number(minReplicas)
+		return err == nil && n >= closedOffset
+	})
 }

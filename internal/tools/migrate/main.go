@@ -139,7 +139,7 @@ func (o *commandLine) defineFlags(f *pflag.FlagSet) {
 	f.BoolVar(&o.closeSource, "close-source", false, "close the source to writes at the cutover. That is the "+
 		"default unless --match or --db leave keys behind; --close-source=false leaves it open")
 	f.DurationVar(&o.Pause, "pause", 0, "give applications this `DURATION` to switch: disconnect the source's "+
-		"clients until none has come for that long (default: 5s). A source that stays open is paused instead")
+		"clients until none has come for that long (default: 1m). A source that stays open is paused instead")
 	f.BoolVar(&o.Reopen, "reopen", false, "only let SOURCE accept writes again after a cutover; takes no TARGET")
 	f.BoolVar(&o.Users, "users", false, "copy the ACL users, with their password hashes, at the end")
 	f.BoolVar(&o.Flush, "flush", false, "allow emptying the target's databases whenever a copy starts")

@@ -84,6 +84,10 @@ func (m *migration) checkTarget(to *client) (toFlush []int, err error) {
 		interrupted = interrupted || (!s.checkpoint.Copied && m.ownsTarget(to, s.checkpoint))
 		completed = completed || s.checkpoint.Copied
 	}
+	if len(nonEmpty) != 0 && !interrupted && !completed && m.source != nil && m.source.isClosed() {
+		return nil, fmt.Errorf("a cutover has closed the source, so the target may have newer data. If that migration "+
+			"is complete, nothing is left to do. To copy anyway, first %s", reopenCommand(m.From))
+	}
 	m.targetWasEmpty = len(nonEmpty) == 0 || interrupted || m.Flush
 	switch {
 	case len(nonEmpty) == 0 || (m.Replace && !m.Flush):
@@ -166,6 +170,9 @@ func (m *migration) finish() error {
 	} else if err != nil {
 		return err
 	}
+	if err := m.copyUsers(m.streams[0].target); err != nil { // no later run copies anything after the release
+		return err
+	}
 	if err := m.releaseTarget(); err != nil {
 		return err
 	}
@@ -182,8 +189,8 @@ func (m *migration) finish() error {
 		m.streams[0].target.failOnRestart = false
 		err = errors.Join(err, m.releaseTarget())
 	}
-	if err == nil && m.Users {
-		err = m.copyUsers(m.streams[0].target)
+	if err == nil {
+		err = m.copyDefaultUser(m.streams[0].target)
 	}
 	if err != nil {
 		return err
@@ -245,6 +252,12 @@ func (m *migration) resumeCleanup() error {
 		if err := s.target.deleteState(s.state); err != nil {
 			return err
 		}
+	}
+	if err := m.copyDefaultUser(m.streams[0].target); err != nil {
+		return err
+	}
+	if m.closesSource {
+		m.report.warn("the source may still have clients; %s", manualDisconnect)
 	}
 	return fmt.Errorf("an earlier run has ended the transfer, so nothing was copied, and the target is ready for "+
 		"use. --compare 100 lists the differences. To allow a new copy, DEL these keys in the target: %q", keys)

@@ -14,19 +14,22 @@ type accounts struct{ users, roles map[string][]string }
 
 const defaultUser = "default"
 
+// accounts returns the users and roles of all masters. Each node of a Redis Cluster has its own.
 func (c *client) accounts() (accounts, error) {
 	all := accounts{map[string][]string{}, map[string][]string{}}
-	list, err := c.run(0, "", "ACL", "LIST")
-	if err != nil {
-		return all, fmt.Errorf("ACL LIST: %w", err)
-	}
-	for _, line := range list.Elems {
-		switch words := strings.Split(line.Str, " "); {
-		case len(words) < 2:
-		case words[0] == "user":
-			all.users[words[1]] = words[2:]
-		case words[0] == "role":
-			all.roles[words[1]] = words[2:]
+	for _, host := range c.masters() {
+		list, err := c.runOn(host, 0, "ACL", "LIST")
+		if err != nil {
+			return all, fmt.Errorf("ACL LIST: %w", err)
+		}
+		for _, line := range list.Elems {
+			switch words := strings.Split(line.Str, " "); {
+			case len(words) < 2:
+			case words[0] == "user":
+				all.users[words[1]] = words[2:]
+			case words[0] == "role":
+				all.roles[words[1]] = words[2:]
+			}
 		}
 	}
 	return all, nil
@@ -190,8 +193,11 @@ func (c *client) checkRules(rules []string) error {
 }
 
 // copyUsers gives the target the users that the source has at the end, so that none that was deleted meanwhile arrives.
-// The default user comes last, because the tool may be unable to log in afterwards.
+// It leaves out the default user, and does nothing without --users.
 func (m *migration) copyUsers(to *client) error {
+	if !m.Users {
+		return nil
+	}
 	plan, err := m.planUsers(to)
 	if err != nil {
 		return err
@@ -199,6 +205,7 @@ func (m *migration) copyUsers(to *client) error {
 	for name, rejection := range plan.rejected {
 		m.report.problem("the user %.100q was not copied: %v", name, rejection)
 	}
+	names := slices.DeleteFunc(slices.Collect(maps.Keys(plan.users)), func(n string) bool { return n == defaultUser })
 	err = to.eachServer(m.report, "copy the users to", func(host string, do commander) error {
 		for name, rules := range plan.roles {
 			reset := []string{"ACL", "SETROLE", name, "clearselectors", "resetkeys", "resetchannels", "-@all"}
@@ -206,20 +213,26 @@ func (m *migration) copyUsers(to *client) error {
 				return fmt.Errorf("the role %.100q: %w", name, err)
 			}
 		}
-		names := slices.Collect(maps.Keys(plan.users))
-		names = slices.DeleteFunc(names, func(n string) bool { return n == defaultUser })
-		for _, step := range [][]string{names, {defaultUser}} {
-			if err := m.setUsers(to, host, do, plan, step); err != nil {
-				return err
-			}
-		}
-		return nil
+		return m.setUsers(to, host, do, plan, names)
 	})
 	if err != nil {
 		return fmt.Errorf("copying the users: %w", err)
 	}
 	m.report.logf("copied %d users", len(plan.users))
 	return nil
+}
+
+// copyDefaultUser is the last step on the target, because the tool may be unable to log in afterwards. The plan has
+// that user only if the target is a lone server.
+func (m *migration) copyDefaultUser(to *client) error {
+	if !m.Users {
+		return nil
+	}
+	plan, err := m.planUsers(to)
+	if err != nil {
+		return err
+	}
+	return m.setUsers(to, to.host, to.on(to.host), plan, []string{defaultUser})
 }
 
 // setUsers gives one server those of the named users that are in the plan, and saves them.

@@ -105,6 +105,17 @@ func (s *Server) String() string {
 	return s.Hosts[0]
 }
 
+// Operand returns a text for Parse that leads to the same server. It has no credentials.
+func (s *Server) Operand() string {
+	switch {
+	case s.Master != "":
+		return "sentinel://" + strings.Join(s.Hosts, ",") + "/" + s.Master
+	case s.TLS:
+		return "rediss://" + s.Hosts[0]
+	}
+	return s.Hosts[0]
+}
+
 // Resolve returns the address to connect to. If Hosts are Sentinels, it queries them in turn for the current master.
 func (s *Server) Resolve() (host string, err error) {
 	if s.Master == "" {
@@ -126,6 +137,35 @@ func (s *Server) Resolve() (host string, err error) {
 		}
 	}
 	return "", err
+}
+
+// KnownReplicas returns the master's replicas according to the first Sentinel that answers, or nil without one.
+func (s *Server) KnownReplicas() (hosts []string) {
+	if s.Master == "" {
+		return nil
+	}
+	for _, sentinel := range s.Hosts {
+		c, err := s.DialSentinel(sentinel)
+		if err != nil {
+			continue
+		}
+		v, err := c.Do("SENTINEL", "SLAVES", s.Master)
+		c.Close()
+		if err != nil {
+			continue
+		}
+		for _, replica := range v.Elems {
+			fields := Fields{}
+			for i := 0; i+1 < len(replica.Elems); i += 2 {
+				fields[replica.Elems[i].Str] = replica.Elems[i+1].Str
+			}
+			if fields.Int("port") != 0 { // a tool that follows the master has none
+				hosts = append(hosts, net.JoinHostPort(fields["ip"], fields["port"]))
+			}
+		}
+		break
+	}
+	return hosts
 }
 
 // Connect opens a TCP, TLS or Unix socket connection without logging in. host is a result of Resolve, or the address of

@@ -24,6 +24,22 @@ func TestParseErrors(t *testing.T) {
 }
 
 // A server that requires TLS closes a plaintext connection without sending an error.
+func TestOperand(t *testing.T) {
+	for text, want := range map[string]string{
+		"redis://app:secret@db":            "db:6379",
+		"rediss://secret@db:6380":          "rediss://db:6380",
+		"sentinel://secret@a:1,b:2/orders": "sentinel://a:1,b:2/orders",
+	} {
+		s, err := Parse(text)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got := s.Operand(); got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
+
 func TestDialWithoutTLS(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
