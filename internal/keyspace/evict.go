@@ -13,13 +13,23 @@ import (
 	"vermilion/internal/types"
 )
 
-const poolSize = 16
+const (
+	poolSize = 16
+	// maxBatch is the largest number of victims that share a sample. One large sample is cheaper than several small
+	// ones, because its cache misses overlap.
+	maxBatch = poolSize / 2
+)
 
 // evictionPool holds the best eviction candidates that a worker has seen, in ascending order of score. It implements
 // Redis's approximated LRU and LFU: each round samples a few random keys, and good candidates are kept across rounds.
 type evictionPool struct {
 	n    int
 	best [poolSize]candidate
+
+	// The batches of one call of Evict double, so that a call for one victim samples no more than Redis does. No batch
+	// outlasts its call, because the scores of its candidates grow stale.
+	batch int // the victims for which the last sample was taken
+	left  int // those of them that have not been selected
 
 	dbs    []evictableDB // cached result of Space.nonEmptyDBs
 	sums   []int         // the memory of their prefix sums
@@ -55,6 +65,7 @@ type candidate struct {
 // gate and hold no stripe locks.
 func (s *Space) Evict(w *Worker, excessBytes func() int64) bool {
 	policy := s.cfg.EvictionPolicy()
+	w.pool.batch, w.pool.left = 0, 0
 	for {
 		// Read this first, because the excess is out of date if the background goroutine then empties the queues.
 		queued := s.LazyFreePending() > 0
@@ -149,8 +160,11 @@ func (s *Space) selectVictim(w *Worker, policy config.EvictionPolicy) (*DB, []by
 		return s.randomVictim(w, policy)
 	}
 	for range maxBlessedRetries {
-		s.sample(w, policy)
+		if w.pool.left == 0 || w.pool.n == 0 {
+			s.sample(w, policy)
+		}
 		if w.pool.n > 0 {
+			w.pool.left--
 			w.pool.n--
 			c := &w.pool.best[w.pool.n]
 			return s.dbs[c.db], c.name
@@ -166,8 +180,10 @@ func isRandom(policy config.EvictionPolicy) bool {
 	return policy == config.AllKeysRandom || policy == config.VolatileRandom
 }
 
-// sample adds random keys of the databases to the worker's eviction pool.
+// sample adds random keys of the databases to the worker's eviction pool, for the next batch of victims.
 func (s *Space) sample(w *Worker, policy config.EvictionPolicy) {
+	w.pool.batch = min(max(2*w.pool.batch, 1), maxBatch)
+	w.pool.left = w.pool.batch
 	for _, refresh := range []bool{false, true} {
 		found := false
 		for _, db := range s.dbsToSample(w, policy, refresh) {
@@ -179,10 +195,10 @@ func (s *Space) sample(w *Worker, policy config.EvictionPolicy) {
 	}
 }
 
-// sample adds up to maxmemory-samples random keys of the database to the worker's eviction pool, and reports whether it
-// found any. It takes the keys from several partitions if necessary.
+// sample adds random keys of the database to the worker's eviction pool, up to maxmemory-samples for each victim of the
+// batch, and reports whether it found any. It takes the keys from several partitions if necessary.
 func (db evictableDB) sample(w *Worker, policy config.EvictionPolicy) (found bool) {
-	kind, left := evictionTable(policy), db.s.cfg.MaxmemorySamples
+	kind, left := evictionTable(policy), db.s.cfg.MaxmemorySamples*w.pool.batch
 	blessedPartitions := 0
 	db.visitFromRandomKey(w, kind, func(p *partition, a *arena.Arena) bool {
 		found = true

@@ -20,6 +20,8 @@ const (
 	HotValues
 	// Tolerance is the excess that is normal for a full cache. More means that eviction does not keep up.
 	Tolerance
+	// EvictionMargin is what a busy event loop frees beyond its excess, so that its next writes need no eviction.
+	EvictionMargin
 	// BlessedExcess is the excess that is admitted if eviction finds only blessed keys.
 	BlessedExcess
 	// ReaderState is for each kind of state that read-only commands leave behind, such as cursors; see MayRetain.
@@ -59,6 +61,7 @@ var parts = [...]struct{ divisor, min, max int64 }{
 	CompressSlack:   {50, 0, unlimited},
 	HotValues:       {100, 0, unlimited},
 	Tolerance:       {20, 0, unlimited},
+	EvictionMargin:  {8192, 0, 8 << 10},
 	BlessedExcess:   {4, 0, unlimited},
 	ReaderState:     {10, 1 << 20, unlimited},
 	ReaderGrace:     {4, 32 << 20, unlimited},

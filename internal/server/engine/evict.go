@@ -32,9 +32,11 @@ func (l *Loop) PerformEvictions() bool {
 			return true
 		}
 		// The budget would miss the memory of lazily evicted values that the background goroutine frees.
-		if l.budget.evicting && !l.Engine.Cfg.LazyfreeLazyEviction &&
-			l.evict(l.budget.usage.Exceeding(l.overBudget()), allowed, l.overBudget) {
-			return true
+		if l.budget.evicting && !l.Engine.Cfg.LazyfreeLazyEviction {
+			u := l.budget.usage.Exceeding(l.overBudget())
+			if l.evict(u, allowed, l.overBudget, u.Limit.Of(memory.EvictionMargin)) {
+				return true
+			}
 		}
 	}
 	if l.budget.measuredAt != l.Worker.Now || l.overBudget() > largeRequestBytes {
@@ -46,14 +48,14 @@ func (l *Loop) PerformEvictions() bool {
 		l.Engine.Counters.OverLimit.record(false)
 		return true
 	}
-	fits := l.evict(b.usage, allowed, l.measureExcess)
+	fits := l.evict(b.usage, allowed, l.measureExcess, 0)
 	l.budget.evicting = fits && l.Engine.Space.Hidden == nil // hidden keys are also deleted by other threads
 	return fits
 }
 
 // evict calls reclaim, and reports whether that has succeeded or has left the rest to the cron. allowed is the
-// loop's previous memoryBudget.limit.
-func (l *Loop) evict(u memory.Usage, allowed int64, excessBytes func() int64) bool {
+// loop's previous memoryBudget.limit. It also frees margin bytes, as far as it can.
+func (l *Loop) evict(u memory.Usage, allowed int64, excessBytes func() int64, margin int64) bool {
 	l.Clock.Flush(l)
 	// Nothing is evicted or refused until the sweep has finished, so the writes of a batch must not outrun it.
 	l.catchUpCompression(false)
@@ -70,8 +72,9 @@ func (l *Loop) evict(u memory.Usage, allowed int64, excessBytes func() int64) bo
 			return 0
 		}
 		started = true // the deadline applies only after the first step, so that every call makes progress
-		return excess
+		return excess + margin
 	})
+	fits = fits || (margin != 0 && excessBytes() <= 0)
 	if e := l.Engine; timedOut { // the cron must be able to finish
 		fits = e.Hooks.Compression.CanCompressMore() || (!e.Importing() && e.Space.CanEvict(l.Worker, excessBytes()))
 	}

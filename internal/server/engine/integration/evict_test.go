@@ -2,6 +2,7 @@ package integration_test
 
 import (
 	"strconv"
+	"strings"
 	"testing"
 
 	"vermilion/internal/server/servertest"
@@ -26,4 +27,25 @@ func TestEvictionContinuesInBackground(t *testing.T) {
 		t.Errorf("SET: %s", v)
 	}
 	c.Await("room", func() bool { return used() <= limit })
+}
+
+// A busy cache frees a little more than it must, but refuses nothing if it cannot.
+func TestEvictionMargin(t *testing.T) {
+	servertest.Run(t, func(t *testing.T) {
+		const protected = 16 << 20 // which makes the margin about 2 KB
+		set := "set key:%d " + strings.Repeat("x", 100) + " ex 1000"
+		for _, headroom := range []int{1 << 10, 100 << 10} {
+			c := servertest.Start(t, 1).Dial()
+			c.Want("setrange protected "+strconv.Itoa(protected-1)+" x", strconv.Itoa(protected))
+			runPipelined(c, 100, set+" xx") // stores nothing, but makes the buffers grow
+			limit := usedMemory(c) + headroom
+			c.Want("config set maxmemory-policy volatile-lru maxmemory "+strconv.Itoa(limit), "OK")
+			if failed := runPipelined(c, 5000, set); failed != 0 {
+				t.Errorf("with room for %d bytes, %d writes have failed", headroom, failed)
+			}
+			if free := limit - usedMemory(c); free > 8<<10 {
+				t.Errorf("%d of %d bytes are unused", free, headroom)
+			}
+		}
+	})
 }
