@@ -219,6 +219,10 @@ func TestShortScriptsAllocateNothing(t *testing.T) {
 		"if redis.call('echo', ARGV[1]) == ARGV[1] then return redis.call('echo', 'x') else return 0 end",
 		"local n = tonumber(redis.call('echo', '41')) + 1 return tostring(n) .. ':' .. ARGV[1]",
 		"local t = {1, 2, {name = ARGV[1]}} for i = 1, 10 do t[i] = i % 3 end return t",
+		// Job queues begin their scripts with dozens of functions, more than a new region holds.
+		"local function f() return 0 end " + strings.Repeat("local g = f local function f() return g() end ", 60) +
+			"return f()",
+		"local t for i = 1, 100 do t = {id = i, next = t} end return t.id",
 	} {
 		e, h := newInterpreter(), &fakeHost{}
 		s, err := e.Load([]byte(code))
@@ -228,9 +232,31 @@ func TestShortScriptsAllocateNothing(t *testing.T) {
 		out := resp.Writer{Proto: 2}
 		h.out = &out
 		r := &Run{Host: h, Out: &out, Args: [][]byte{[]byte("hello")}}
-		if n := testing.AllocsPerRun(100, func() { out.Buf = out.Buf[:0]; e.Eval(s, r) }); n != 0 {
+		run := func() { out.Buf = out.Buf[:0]; e.Eval(s, r) }
+		for range 10 { // lets the region grow
+			run()
+		}
+		if n := testing.AllocsPerRun(100, run); n != 0 {
 			t.Errorf("%s: %v allocations", code, n)
 		}
+	}
+}
+
+// The closures of a script can stay reachable from its ARGV while the next script's memory is measured.
+func TestMeasuringAfterRecycledClosures(t *testing.T) {
+	i := newInterpreter()
+	closures, err := i.Load([]byte("for n = 1, 5000 do local t = {} end " +
+		"local x = 1 for n = 1, 5000 do ARGV[n] = function() return x end end return 1"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	out := resp.Writer{Proto: 2}
+	host, many := &fakeHost{out: &out}, make([][]byte, 100_000)
+	for range 20 {
+		i.Eval(closures, &Run{Host: host, Out: &out, Keys: many, Args: many})
+	}
+	if want := strings.Repeat(":1\r\n", 20); string(out.Buf) != want {
+		t.Errorf("got %q", out.Buf)
 	}
 }
 

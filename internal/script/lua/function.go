@@ -72,7 +72,7 @@ func (f *Function) Proto() *Proto { return f.proto }
 // base. Each upvalue of the closure refers to a register or to an upvalue of parent.
 func (t *Thread) closure(p *Proto, parent *Function, base int) *Function {
 	t.state.charge(functionBytes)
-	f := newClosure(len(p.captures))
+	f := t.state.region.makeClosure(len(p.captures))
 	f.proto, f.env = p, parent.env
 	for i, c := range p.captures {
 		if c.register {
@@ -117,7 +117,8 @@ func (t *Thread) findUpvalue(index int) *upvalue {
 	if u := *link; u != nil && u.index == index {
 		return u
 	}
-	u := &upvalue{ptr: &t.stack[index], index: index, next: *link}
+	u := t.state.region.makeUpvalue()
+	u.ptr, u.index, u.next = &t.stack[index], index, *link
 	*link = u
 	return u
 }

@@ -230,7 +230,9 @@ func (w *marker) function(f *Function) {
 		w.code(f.proto)
 	}
 	for _, u := range f.upvalues {
-		w.visit(*u.ptr)
+		if u.ptr != nil { // the garbage of an earlier call, such as its ARGV, can lead to a recycled upvalue
+			w.visit(*u.ptr)
+		}
 	}
 	if f.builtin != nil {
 		for _, v := range f.values {

@@ -2,53 +2,80 @@ package lua
 
 import (
 	"math/bits"
+	"unsafe"
 
 	"vermilion/internal/base/invariants"
 )
 
-// region is a small bump allocator for the values that are created during one call into Lua. [State.Recycle] resets it
+// region is a bump allocator for the values that are created during one call into Lua. [State.Recycle] resets it
 // between calls, so short scripts create no garbage. When the region is full, allocations fall back to the Go heap, so
 // its size does not limit long scripts.
 type region struct {
-	// The unallocated tails of the backing arrays.
-	tables []Table
-	values []Value
-	nodes  []node
-	bytes  []byte
-
-	backing *regionArrays // nil until the first Recycle
+	tables    slab[Table]
+	values    slab[Value]
+	nodes     slab[node]
+	bytes     slab[byte]
+	functions slab[Function]
+	upvalues  slab[upvalue]
+	captures  slab[*upvalue]
 
 	// spare holds one discarded node array for each small power-of-two size. Growing tables pass through these sizes,
 	// so reusing the arrays avoids most intermediate allocations.
 	spare [8][]node
 }
 
-type regionArrays struct {
-	tables [32]Table
-	values [256]Value
-	nodes  [64]node
-	bytes  [4096]byte
+// A slab is the part of a region for one type. It is empty until the first Recycle.
+type slab[T any] struct {
+	items    []T
+	used     int
+	ranShort bool
+}
+
+// The range of the size of a slab, in bytes.
+const (
+	minSlab = 2 << 10
+	maxSlab = 64 << 10
+)
+
+// take returns n unused items, or nil if there are not enough.
+func (s *slab[T]) take(n int) []T {
+	from, to := s.used, s.used+n
+	if to > len(s.items) {
+		if s.items != nil { // all goroutines share noRegion
+			s.ranShort = true
+		}
+		return nil
+	}
+	s.used = to
+	return s.items[from:to:to]
+}
+
+// recycle makes all items unused and zero. A slab that has run short doubles, up to maxSlab.
+func (s *slab[T]) recycle() {
+	clear(s.items[:s.used])
+	size := int(unsafe.Sizeof(s.items[0]))
+	if n := max(2*len(s.items), minSlab/size); (s.items == nil || s.ranShort) && n*size <= maxSlab {
+		s.items = make([]T, n)
+	}
+	s.used, s.ranShort = 0, false
 }
 
 // Recycle reclaims the region memory of all previous calls. The caller must ensure that no value from those calls is
 // still in use. This is the case if all tables that outlive a call are read-only and the host retains no results.
+//
+// A function that is wrongly used afterwards has no code, so its call fails.
 func (s *State) Recycle() {
 	r := &s.region
-	if r.backing == nil {
-		r.backing = &regionArrays{}
-	} else {
-		all := r.backing
-		clear(all.tables[:len(all.tables)-len(r.tables)])
-		clear(all.values[:len(all.values)-len(r.values)])
-		clear(all.nodes[:len(all.nodes)-len(r.nodes)])
-		if invariants.Enabled {
-			poison(all.bytes[:])
-		}
+	r.tables.recycle()
+	r.values.recycle()
+	r.nodes.recycle()
+	r.bytes.recycle()
+	r.functions.recycle()
+	r.upvalues.recycle()
+	r.captures.recycle()
+	if invariants.Enabled {
+		poison(r.bytes.items)
 	}
-	r.tables = r.backing.tables[:]
-	r.values = r.backing.values[:]
-	r.nodes = r.backing.nodes[:]
-	r.bytes = r.backing.bytes[:]
 	clear(r.spare[:])
 }
 
@@ -86,9 +113,8 @@ type (
 
 // makeTable returns an empty table with capacity for the given numbers of array elements and hash fields.
 func (r *region) makeTable(elements, fields int) (t *Table) {
-	if len(r.tables) > 0 {
-		t = &r.tables[0]
-		r.tables = r.tables[1:]
+	if tables := r.tables.take(1); tables != nil {
+		t = &tables[0]
 		if elements > 0 {
 			t.array = r.makeValues(elements)
 		}
@@ -133,12 +159,10 @@ func (r *region) makeTable(elements, fields int) (t *Table) {
 }
 
 func (r *region) makeValues(n int) []Value {
-	if n > len(r.values) {
-		return make([]Value, n)
+	if values := r.values.take(n); values != nil {
+		return values
 	}
-	values := r.values[:n:n]
-	r.values = r.values[n:]
-	return values
+	return make([]Value, n)
 }
 
 // makeNodes returns n empty nodes. n must be a power of two.
@@ -148,12 +172,10 @@ func (r *region) makeNodes(n int) []node {
 		r.spare[class] = nil
 		return nodes
 	}
-	if n > len(r.nodes) {
-		return make([]node, n)
+	if nodes := r.nodes.take(n); nodes != nil {
+		return nodes
 	}
-	nodes := r.nodes[:n:n]
-	r.nodes = r.nodes[n:]
-	return nodes
+	return make([]node, n)
 }
 
 // freeNodes keeps a discarded node array so that makeNodes can reuse it.
@@ -166,10 +188,25 @@ func (r *region) freeNodes(nodes []node) {
 
 // makeBytes returns n uninitialized bytes.
 func (r *region) makeBytes(n int) []byte {
-	if n > len(r.bytes) {
-		return make([]byte, n)
+	if bytes := r.bytes.take(n); bytes != nil {
+		return bytes
 	}
-	bytes := r.bytes[:n:n]
-	r.bytes = r.bytes[n:]
-	return bytes
+	return make([]byte, n)
+}
+
+// makeClosure returns a function with n upvalue slots.
+func (r *region) makeClosure(n int) *Function {
+	functions, captures := r.functions.take(1), r.captures.take(n)
+	if functions == nil || captures == nil {
+		return newClosure(n)
+	}
+	functions[0].upvalues = captures
+	return &functions[0]
+}
+
+func (r *region) makeUpvalue() *upvalue {
+	if upvalues := r.upvalues.take(1); upvalues != nil {
+		return &upvalues[0]
+	}
+	return new(upvalue)
 }
