@@ -3,6 +3,8 @@ package keyspace
 import (
 	"strconv"
 	"testing"
+
+	"vermilion/internal/storage/entry"
 )
 
 func benchSpace(b testing.TB, n int) (*Space, *Worker, [][]byte) {
@@ -75,5 +77,34 @@ func TestNothingIsAllocated(t *testing.T) {
 		i++
 	}); n != 0 {
 		t.Errorf("%v allocations per event loop iteration", n)
+	}
+}
+
+func BenchmarkWalk(b *testing.B) {
+	for _, keys := range []int{50_000, 2_000_000} {
+		s, w, _ := benchSpace(b, keys)
+		db, matches := s.DB(0), 0
+		visit := func(e entry.Entry) {
+			if e.Key()[0] == 'x' {
+				matches++
+			}
+		}
+		for name, walk := range map[string]func(){
+			"Each": func() { db.Each(w, func(e entry.Entry) bool { visit(e); return true }) },
+			"Scan": func() {
+				for cursor := db.Scan(w, 0, 1000, visit); cursor != 0; {
+					cursor = db.Scan(w, cursor, 1000, visit)
+				}
+			},
+		} {
+			b.Run(name+"/"+strconv.Itoa(keys), func(b *testing.B) {
+				w.Enter()
+				defer w.Leave()
+				for b.Loop() {
+					walk()
+				}
+				b.ReportMetric(float64(b.Elapsed())/float64(b.N*keys), "ns/key")
+			})
+		}
 	}
 }

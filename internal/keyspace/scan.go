@@ -2,6 +2,7 @@ package keyspace
 
 import (
 	"math/bits"
+	"slices"
 
 	"vermilion/internal/base/invariants"
 	"vermilion/internal/storage/entry"
@@ -38,7 +39,7 @@ func (db *DB) Scan(w *Worker, cursor uint64, count int, visit func(e entry.Entry
 			page.Cursor = 0
 		}
 		a := db.s.stripe(i).a
-		w.refs = db.partitions[i].keys.Page(a, &page, db.s.hash, w.refs[:0])
+		w.refs = db.partitions[i].keys.Page(a, &page, db.s.hash, slices.Grow(w.refs[:0], table.BatchSize))
 		for _, r := range w.refs {
 			visit(entry.At(a, r))
 		}
@@ -104,9 +105,6 @@ func (db *DB) lockNextNonEmpty(w *Worker, i int) int {
 	return len(db.partitions)
 }
 
-// eachBatchSize is the number of entries after which Each unlocks a stripe, at the end of a bucket.
-const eachBatchSize = 32
-
 // Each visits all entries, a few buckets per lock acquisition, until visit returns false. Entries that are added or
 // deleted meanwhile may be missed; all others are visited at least once.
 func (db *DB) Each(w *Worker, visit func(e entry.Entry) bool) {
@@ -121,7 +119,7 @@ func (db *DB) Each(w *Worker, visit func(e entry.Entry) bool) {
 		}
 		keys, a := &db.partitions[i].keys, db.s.stripe(i).a
 		w.refs, cursor = keys.Walk(a, cursor, w.refs[:0])
-		for cursor != 0 && len(w.refs) < eachBatchSize {
+		for cursor != 0 && len(w.refs) < table.BatchSize {
 			w.refs, cursor = keys.Walk(a, cursor, w.refs)
 		}
 		table.PrefetchEntries(a, w.refs)

@@ -100,7 +100,7 @@ func (db *DB) scanWithOverrides(w *Worker, cursor uint64, count int, visit func(
 	return 0
 }
 
-// scanBucket visits the keys whose positions lie between page.Cursor and the end of its bucket in the partition's
+// scanBucket visits the keys whose positions lie between page.Cursor and the end of a bucket in the partition's
 // table, and advances page. It sets page.Full if it stops before that end. It returns the number of keys that it has
 // visited, and the number of other names that it has examined.
 func (db *DB) scanBucket(

@@ -88,7 +88,7 @@ func (s Set) Members() (it SetIterator) {
 }
 
 // ScanPage returns an iterator over the next members of an SSCAN page and advances the page's cursor. One call covers
-// one bucket of a hashtable, or the whole set for other encodings. The set may be modified between calls; every member
+// some buckets of a hashtable, or the whole set for other encodings. The set may be modified between calls; every member
 // that exists for the entire scan is visited.
 func (s Set) ScanPage(p *table.Page) (it SetIterator) {
 	if !s.IsHashtable() {

@@ -108,7 +108,7 @@ func (z ZSet) Range(from, to int, reverse bool) (it ZSetIterator) {
 }
 
 // ScanPage returns an iterator over the next members for a ZSCAN reply, and advances the cursor in p. One call covers a
-// whole listpack, or one bucket of the hash table. The sorted set may be modified between calls; every member that
+// whole listpack, or some buckets of the hash table. The sorted set may be modified between calls; every member that
 // exists for the entire scan is visited.
 func (z ZSet) ScanPage(p *table.Page) (it ZSetIterator) {
 	if z.isListpack() {

@@ -33,30 +33,38 @@ const CursorBits = 31
 // More reports whether the page needs another call of Table.Page.
 func (p *Page) More() bool { return !p.Full && p.Cursor != 0 }
 
-// Page appends entries of the bucket at p.Cursor to dst, which must be empty, and advances p. It starts at the cursor
-// and stops when the page is full. The table may change between calls, as with Walk. A cursor cannot point between
-// entries whose hashes agree in all the bits that it can hold, so such entries are returned together, even if they
-// exceed the page size. Page prefetches the entries.
+// BatchSize is a capacity for the result of Table.Page with which the cache misses of reading the entries overlap well.
+const BatchSize = 128
+
+// Page appends the entries from p.Cursor on to dst, which must be empty, and advances p. It stops when the page is
+// full, or after a bucket if dst may lack the capacity for another. The table may change between calls, as with Walk. A
+// cursor cannot point between entries whose hashes agree in all the bits that it can hold, so such entries are returned
+// together, even if they exceed the page size. Page prefetches the entries.
 func (t *Table) Page(a *arena.Arena, p *Page, hash Hash, dst []arena.Ref) []arena.Ref {
 	if t.size == 0 {
 		p.Cursor = 0
 		return dst
 	}
-	i, mask := t.cursorBucket(p.Cursor)
-	if p.Remaining > 2*Slots {
-		t.prefetchAhead(a, i)
-	}
-	dst = appendChain(a, t.bucket(a, i), dst)
-	PrefetchEntries(a, dst)
-	if i != uint32(p.Cursor) || len(dst) > p.Remaining {
-		dst = p.trim(a, hash, dst)
-		if p.Full {
+	for room := min(cap(dst), BatchSize); ; {
+		i, mask := t.cursorBucket(p.Cursor)
+		if p.Remaining > 2*Slots {
+			t.prefetchAhead(a, i)
+		}
+		had := len(dst)
+		dst = appendChain(a, t.bucket(a, i), dst)
+		if i != uint32(p.Cursor) || len(dst)-had > p.Remaining {
+			PrefetchEntries(a, dst[had:])
+			dst = dst[:had+len(p.trim(a, hash, dst[had:]))]
+		}
+		if !p.Full {
+			p.Remaining -= len(dst) - had
+			p.Cursor = nextCursor(p.Cursor, mask)
+		}
+		if !p.More() || len(dst)+2*Slots > room {
+			PrefetchEntries(a, dst)
 			return dst
 		}
 	}
-	p.Remaining -= len(dst)
-	p.Cursor = nextCursor(p.Cursor, mask)
-	return dst
 }
 
 // Select reduces all entries of a collection to those that belong to the page, and advances p. It serves collections

@@ -2,6 +2,7 @@ package table
 
 import (
 	"math/bits"
+	"slices"
 	"sync/atomic"
 	"unsafe"
 
@@ -29,45 +30,32 @@ func (t *Table) Prefetch(a *arena.Arena, hashes []uint64) {
 
 // PrefetchEntries prefetches the start of each entry, so that the cache misses of reading them overlap.
 func PrefetchEntries(a *arena.Arena, refs []arena.Ref) {
-	if arena.CanPeek {
-		for _, r := range refs {
-			prefetch.Line(a.Peek(r, 0))
-		}
-	}
-}
-
-// prefetchContents prefetches the entries and the overflow bucket of primary bucket i, if it exists.
-func (t *Table) prefetchContents(a *arena.Arena, i uint32) {
-	const typicalEntry = 40 // bytes; an entry of this size often straddles two cache lines
-	if i >= t.size {
+	if !arena.CanPeek {
 		return
 	}
-	var buf [2*Slots + 1]unsafe.Pointer
-	b := t.bucket(a, i)
-	for j, r := range b.refs { // the ref of an empty slot is 0, which is harmless
-		buf[2*j], buf[2*j+1] = a.Peek(r, 0), a.Peek(r, typicalEntry-1)
+	var lines [MaxPrefetch]unsafe.Pointer
+	for part := range slices.Chunk(refs, MaxPrefetch) {
+		for i, r := range part {
+			lines[i] = a.Peek(r, 0)
+		}
+		prefetch.Lines(lines[:len(part)])
 	}
-	buf[2*Slots] = a.Peek(b.next, 0)
-	prefetch.Lines(buf[:])
 }
 
 // walkAhead is the distance at which a walk prefetches buckets. A bucket and the one split from it count as one step.
-const walkAhead = 3
+const walkAhead = 4
 
-// prefetchAhead prefetches for a walk that has reached bucket i, because the CPU cannot predict the bit-reversed order:
-// the buckets a few steps ahead, and the entries of the next step.
+// prefetchAhead prefetches the buckets that a walk reaches walkAhead steps after bucket i. The CPU cannot predict their
+// bit-reversed order.
 func (t *Table) prefetchAhead(a *arena.Arena, i uint32) {
 	width := bits.Len32(t.size) - 1
 	level := uint32(1) << width
 	if !arena.CanPeek || level <= walkAhead || i >= level { // for i >= level, the bucket before has done it
 		return
 	}
-	after := func(steps uint32) uint32 { return bits.Reverse32(bits.Reverse32(i) + steps<<(32-width)) }
-	for j := after(walkAhead); j < t.size; j += level {
+	for j := bits.Reverse32(bits.Reverse32(i) + walkAhead<<(32-width)); j < t.size; j += level {
 		prefetch.Line(unsafe.Pointer(t.bucket(a, j)))
 	}
-	t.prefetchContents(a, after(1))
-	t.prefetchContents(a, after(1)+level)
 }
 
 // BucketLine returns the address of a hash's primary bucket for prefetching, or nil. It needs no lock, because a stale

@@ -37,10 +37,8 @@ func nextCursor(cursor uint64, mask uint32) uint64 {
 
 func appendChain(a *arena.Arena, b *bucket, dst []arena.Ref) []arena.Ref {
 	for {
-		for i := range b.tags {
-			if b.tags[i] != 0 {
-				dst = append(dst, b.refs[i])
-			}
+		for used := ^b.match(0) & (1<<Slots - 1); used != 0; used &= used - 1 {
+			dst = append(dst, b.refs[bits.TrailingZeros32(used)])
 		}
 		if b.next == 0 {
 			return dst
