@@ -15,8 +15,6 @@ import (
 // independent blocks, whose concatenation is valid LZF data.
 const (
 	longBlockSize = 64 << 10
-	// maxPackedBlock is more than the compressed size of any block: LZF adds one byte for every run of literals.
-	maxPackedBlock = longBlockSize + longBlockSize/lzfLiteralsMax + 16
 	// maxKeptBlocks is the number of compressed bytes up to which the first pass keeps its result, so that no second
 	// pass is needed.
 	maxKeptBlocks = 4 << 20
@@ -54,7 +52,7 @@ func (w *Writer) LongString(text object.LongText) error {
 // most maxKeptBlocks, the compressed text is left in w.long.packed.
 func (w *Writer) measure(text object.LongText, compress bool) (size, packedSize int64) {
 	if compress && w.long.packed == nil {
-		w.long.packed = make([]byte, 0, maxKeptBlocks+maxPackedBlock)
+		w.long.packed = make([]byte, 0, maxKeptBlocks+packedBound(longBlockSize))
 	}
 	w.long.packed = w.long.packed[:0]
 	w.eachBlock(text, func(block []byte) {
@@ -64,7 +62,7 @@ func (w *Writer) measure(text object.LongText, compress bool) (size, packedSize 
 				w.long.packed = w.long.packed[:0]
 			}
 			before := len(w.long.packed)
-			w.long.packed, _ = w.lzf.compress(w.long.packed, block, maxPackedBlock)
+			w.long.packed, _ = w.lzf.compress(w.long.packed, block, math.MaxInt)
 			packedSize += int64(len(w.long.packed) - before)
 		}
 		if w.out != nil {
@@ -86,7 +84,7 @@ func (w *Writer) writePacked(text object.LongText, size, packedSize int64) {
 		return
 	}
 	w.eachBlock(text, func(block []byte) {
-		w.buf, _ = w.lzf.compress(w.buf, block, maxPackedBlock)
+		w.buf, _ = w.lzf.compress(w.buf, block, math.MaxInt)
 		w.flushIfFull()
 	})
 }

@@ -47,8 +47,7 @@ func TestSkipIncompressible(t *testing.T) {
 			always.Blob(b)
 			skipping.Blob(b)
 		}
-		// The compressor's position counts the bytes that it has been given.
-		if tried := float64(skipping.lzf.next) / float64(always.lzf.next); tried > c.maxTried {
+		if tried := float64(skipping.lzf.input) / float64(always.lzf.input); tried > c.maxTried {
 			t.Errorf("%s: LZF was tried on %.2f of the bytes, want at most %v", c.name, tried, c.maxTried)
 		}
 		if growth := float64(skipping.Size())/float64(always.Size()) - 1; growth > minGain/2 {

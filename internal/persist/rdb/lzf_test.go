@@ -2,6 +2,7 @@ package rdb
 
 import (
 	"bytes"
+	"math"
 	"math/rand/v2"
 	"strings"
 	"testing"
@@ -38,24 +39,32 @@ func FuzzLZF(f *testing.F) {
 	})
 }
 
-// TestLZFManyStrings compresses many strings without clearing the hash table, including when its positions overflow.
-func TestLZFManyStrings(t *testing.T) {
+// TestLZFRoundTrip mixes literals and matches of all lengths, at distances within LZF's window and beyond it.
+func TestLZFRoundTrip(t *testing.T) {
 	r := rand.New(rand.NewPCG(campaign.Seed(t)+1, 2))
 	var c compressor
-	for i := range 2000 {
-		if i == 1000 && c.table != nil {
-			c.next = 1<<32 - 5000
+	for i := range campaign.Size(t, 3000) {
+		plain := []byte{0}
+		for size := r.IntN(1 << r.IntN(19)); len(plain) < size; {
+			back := 1 + r.IntN(min(len(plain), 1<<r.IntN(17)))
+			for range r.IntN(1 << r.IntN(11)) {
+				plain = append(plain, plain[len(plain)-back])
+			}
+			for range r.IntN(1 << r.IntN(10)) {
+				plain = append(plain, byte(r.Uint32()))
+			}
 		}
-		plain := make([]byte, r.IntN(400))
-		for j := range plain {
-			plain[j] = byte('a' + r.IntN(2))
+		packed, _ := c.compress(nil, plain, math.MaxInt)
+		if got, ok := decompress(make([]byte, len(plain)), packed); !ok || !bytes.Equal(got, plain) {
+			t.Fatalf("string %d of %d bytes has changed", i, len(plain))
 		}
-		var fresh compressor
-		got, ok := c.compress(nil, plain, len(plain)-compressMinSaving)
-		want, wantOK := fresh.compress(nil, plain, len(plain)-compressMinSaving)
-		if ok != wantOK || !bytes.Equal(got, want) {
-			t.Fatalf("string %d: a used table gives %x, a new one %x", i, got, want)
-		}
+	}
+}
+
+func TestLZFJoinsLongMatches(t *testing.T) {
+	zeros := make([]byte, 1<<20)
+	if packed, _ := new(compressor).compress(nil, zeros, math.MaxInt); len(packed) > len(zeros)/(lzfRatioMax-4) {
+		t.Errorf("got %d bytes", len(packed))
 	}
 }
 

@@ -395,7 +395,7 @@ func (w *Writer) compressed(b []byte) bool {
 	if !w.credit.take(int64(len(b))) {
 		return false
 	}
-	packed, ok := w.lzf.compress(slices.Grow(w.packed[:0], len(b)), b, len(b)-compressMinSaving)
+	packed, ok := w.lzf.compress(slices.Grow(w.packed[:0], packedBound(len(b))), b, len(b)-compressMinSaving)
 	if cap(packed) <= scratchMax {
 		w.packed = packed
 	}

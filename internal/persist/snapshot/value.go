@@ -204,8 +204,7 @@ func (v valueWriter) Block(pack []byte) {
 	v.w.PackedNode(pack)
 }
 
-// compressors is a pool of Writers with compression enabled. Each Writer has a 256 KiB hash table for LZF, which is too
-// costly to allocate for every DUMP.
+// compressors is a pool of Writers that compress. Their buffers are too costly to allocate for every DUMP.
 var compressors = sync.Pool{New: func() any { return rdb.NewWriter(nil, rdb.WriteOptions{Compress: true}) }}
 
 // Dump returns the DUMP payload for the value of e. It uses the oldest format version that keeps all of the value, so
