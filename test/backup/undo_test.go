@@ -15,15 +15,15 @@ import (
 	"vermilion/test/tooltest"
 )
 
-// README's command brings back the lost keys while a client increments some of them, and loses no increment.
+// The tour's command brings back the lost keys while a client increments some of them, and loses no increment.
 func TestUndoWhileClientWrites(t *testing.T) {
 	t.Parallel()
 	tooltest.Simulate(t, func(t *testing.T) {
 		const keys, written, old = 20_000, 5_000, 1_000_000
-		readme, err := os.ReadFile("../../README.md")
+		tour, err := os.ReadFile("../../docs/getting-started/tour.md")
 		check(t, err)
-		readme = bytes.ReplaceAll(readme, []byte("\\\n"), nil)
-		command := regexp.MustCompile(`redis-backup restore backups (.*)`).FindSubmatch(readme)[1]
+		tour = bytes.ReplaceAll(tour, []byte("\\\n"), nil)
+		command := regexp.MustCompile(`redis-backup restore backups (.*)`).FindSubmatch(tour)[1]
 		r, v := inDirectory(t), newViewer(t, tooltest.Ours(t))
 		r.follow(v.Addr)
 		r.awaitBase(1)

@@ -44,11 +44,15 @@ type newcomer struct {
 	position string        // of the FLUSHALL, as printed by redis-backup log
 }
 
-// TestReadme runs the examples of README.md in the order in which they are printed.
+// TestReadme runs the examples of README.md and then those of the tour, in the order in which they are printed.
 func TestReadme(t *testing.T) {
-	text, err := os.ReadFile("../../../README.md")
-	if err != nil {
-		t.Fatal(err)
+	var text []byte
+	for _, name := range []string{"README.md", "docs/getting-started/tour.md"} {
+		page, err := os.ReadFile("../../../" + name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text = append(text, page...)
 	}
 	n := &newcomer{t: t, dir: t.TempDir(), shift: consecutivePorts(t, lastPort-defaultPort+1) - defaultPort}
 	t.Parallel() // only now, so that no other test takes a port in between
