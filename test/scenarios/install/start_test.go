@@ -119,7 +119,8 @@ func (p *process) checkFiles(t *testing.T) {
 			t.Fatal(err)
 		}
 		files = slices.DeleteFunc(files, func(path string) bool {
-			return path == p.path("data/dump_test.rdb.journal.1") || path == p.path("data/dump_test.rdb.state")
+			suffix := strings.TrimPrefix(path, p.path("data/dump_test.rdb"))
+			return slices.Contains([]string{".journal.1", ".journal.1.ring", ".state"}, suffix)
 		})
 		for i := range files {
 			files[i] = filepath.Base(files[i])
