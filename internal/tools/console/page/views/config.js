@@ -90,10 +90,10 @@ export default {
 					renderCode(`${row.about.meaning && row.about.meaning + '. '}Allowed values: ${row.about.values}`),
 				);
 			const scope = askScope(nodes.scopes(shown, row));
-			const describeValue = ([now]) => formatValue(row, pairs(now)[0][1]);
+			const format = (value) => formatValue(row, value);
 			await saveDialog(row.name, [about, field('Value', {}, control), scope.el], 'Change', async ({ value }) => {
 				const { targets, lasts } = scope.chosen();
-				const failures = await nodes.setParameter(targets, row.name, row.value, value, describeValue);
+				const failures = await nodes.setParameter(targets, row.name, row.value, value, format);
 				if (failures) {
 					const isOwnNode = targets.some(({ host }) => host === '');
 					if (row.name === 'requirepass' && ctx.app.session.user === 'default' && isOwnNode) {

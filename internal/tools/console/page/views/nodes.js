@@ -111,12 +111,14 @@ export class Nodes {
 	}
 
 	// setParameter sets a parameter on nodes, and returns the failures as runOn does. Unless seen is null, the first
-	// node must still have that value. If it does not and the user cancels, the result is null.
-	async setParameter(nodes, name, seen, value, describe = undefined) {
+	// node must still have that value. If it does not, the user is shown format(its value), and may cancel. The result
+	// is then null.
+	async setParameter(nodes, name, seen, value, format = String) {
 		const [first, ...others] = nodes;
 		const ctx = this.ctx.withConsent();
 		const command = ['CONFIG', 'SET', name, value];
 		const read = ['CONFIG', 'GET', name];
+		const describe = ([now]) => format(pairs(now)[0][1]);
 		const condition = { seen: seen === null ? [] : [[read, [name, seen]]], describe };
 		const result = await checkedWrite(ctx.forNode(first.host), condition, command);
 		return result === 'done' ? this.runOn(others, command, ctx) : null;
