@@ -162,6 +162,7 @@ func TestConcurrentChange(t *testing.T) {
 	p.press("dialog button.danger")
 	p.sees("This key does not exist")
 
+	c = s.Own(t)
 	p.eval(`location.hash = '#/config'; ''`)
 	p.press(`[aria-label="Change timeout"]`)
 	c.Must(t, "CONFIG", "SET", "timeout", "77")

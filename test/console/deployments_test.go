@@ -18,6 +18,7 @@ import (
 type dataServer struct {
 	addr   string                          // for the console
 	Client func(testing.TB) *oracle.Client // connects to the node that has the keys
+	Own    func(testing.TB) *oracle.Client // connects to the node whose users and settings the console uses
 }
 
 func (s dataServer) open(t *testing.T, view string) *page {
@@ -41,7 +42,7 @@ func serveData(t *testing.T, bin oracle.Binary) dataServer {
 	case "group":
 		g, leader := startGroup(t)
 		g.Must(t, "FLUSHALL")
-		return dataServer{g.Others(leader)[0].Addr, leader.Client}
+		return dataServer{g.Others(leader)[0].Addr, leader.Client, leader.Client}
 	case "cluster":
 		owner, other := clusterNode(t), clusterNode(t)
 		owner.Client(t).Must(t, "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
@@ -50,12 +51,12 @@ func serveData(t *testing.T, bin oracle.Binary) dataServer {
 		oracle.Eventually(t, "a cluster that is up", func() bool {
 			return strings.Contains(string(c.Must(t, "CLUSTER", "INFO").Text), "cluster_state:ok")
 		})
-		return dataServer{other.Addr, owner.Client}
+		return dataServer{other.Addr, owner.Client, other.Client}
 	case oracletest.Redis88, oracletest.Valkey9:
 		bin = oracle.Newer(t, name)
 	}
 	s := oracle.Start(t, bin, oracle.Options{TCP: true})
-	return dataServer{s.Addr, s.Client}
+	return dataServer{s.Addr, s.Client, s.Client}
 }
 
 // The tests of the data views also pass on the other deployments. VERMILION_SCALE=1 runs all of them.

@@ -54,7 +54,7 @@ func TestSearch(t *testing.T) {
 	p.sees("4 fields")
 
 	// The page explains missing permissions.
-	c.Must(t, "ACL", "SETUSER", "default", "-ft._list", "resetkeys", "~other:*")
+	s.Own(t).Must(t, "ACL", "SETUSER", "default", "-ft._list", "resetkeys", "~other:*")
 	p.eval(`location.hash = '#/search/products'; location.reload(); ''`)
 	p.sees("default may not list the indexes")
 	p.sees("default may not read all keys that this index covers")

@@ -117,8 +117,8 @@ func TestTimeSeries(t *testing.T) {
 	s := serveData(t, oracle.Ours(t))
 	c := s.Client(t)
 	c.Must(t, "TS.CREATE", "cpu", "RETENTION", "604800000", "LABELS", "host", "web1", "unit", "percent")
-	c.Must(t, "TS.CREATE", "cpu:hourly")
-	c.Must(t, "TS.CREATERULE", "cpu", "cpu:hourly", "AGGREGATION", "max", "3600000")
+	c.Must(t, "TS.CREATE", "{cpu}:hourly")
+	c.Must(t, "TS.CREATERULE", "cpu", "{cpu}:hourly", "AGGREGATION", "max", "3600000")
 	const start, samples, batch = 1_700_006_400_000, 100_000, 10_000 // one sample per second
 	for first := 0; first < samples; first += batch {
 		command := []string{"TS.MADD"}
@@ -153,7 +153,7 @@ func TestTimeSeries(t *testing.T) {
 	p.fill("[name=from]", "yesterday\r")
 	p.sees("yesterday is neither a time")
 
-	p.click("cpu:hourly")
+	p.click("{cpu}:hourly")
 	p.sees("Compacted from")
 	p.sees("27 samples. Drag")
 	p.click("Add sample")

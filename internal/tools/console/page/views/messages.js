@@ -5,6 +5,7 @@ import { EscapeSwitch } from '../escapes.js';
 import { retryDelay } from '../refresh.js';
 import { formatSecond } from '../time.js';
 import { button, column, field, form, h, notice, numberColumn, plainButton, plural, select, table } from '../ui.js';
+import { Nodes } from './nodes.js';
 import { entryCell, valueCell } from './values/viewer.js';
 
 const maxMessages = 500;
@@ -175,13 +176,13 @@ function publisher(ctx) {
 	const message = escapes.add(h('input', { name: 'message', autocomplete: 'off' }));
 	const send = async () => {
 		const n = await ctx.run('PUBLISH', escapes.read(channel), escapes.read(message));
-		notice(`${plural(n, 'client')} received the message.`);
+		notice(`${plural(n, 'client')} on this node received the message.`);
 	};
 	const controls = [field('Channel', {}, channel), field('Message', {}, message), escapes.el, h('button', 'Publish')];
 	return h('section.card', h('h2', 'Publish'), form('form', send, controls));
 }
 
-// channels lists the channels that have subscribers. listen is called with the channel that the user selects.
+// channels lists the channels that have subscribers on any node. listen is called with the channel that the user selects.
 /** @param {Context} ctx */
 function channels(ctx, listen) {
 	const link = (name) => plainButton(displayName(name), () => listen(name));
@@ -189,9 +190,13 @@ function channels(ctx, listen) {
 		label: 'Channels',
 		empty: 'No channels with subscribers (patterns are not listed).',
 	});
+	const nodes = new Nodes(ctx);
 	ctx.every(channelsInterval, async () => {
-		const names = (await ctx.run('PUBSUB', 'CHANNELS')).slice(0, maxChannels);
-		list.show(names.length ? pairs(await ctx.run('PUBSUB', 'NUMSUB', ...names)).sort() : []);
+		const found = (await nodes.run('PUBSUB', 'CHANNELS')).flatMap(({ reply }) => reply);
+		const names = [...new Map(found.map((name) => [displayName(name), name])).values()].slice(0, maxChannels);
+		const counts = names.length ? await nodes.run('PUBSUB', 'NUMSUB', ...names) : [];
+		const byNode = counts.map(({ reply }) => pairs(reply));
+		list.show(names.map((name, i) => [name, byNode.reduce((sum, rows) => sum + rows[i][1], 0)]).sort());
 	});
-	return h('section.card', h('h2', 'Channels'), ctx.status.el, list.el);
+	return h('section.card', h('h2', 'Channels'), ctx.status.el, nodes.errors, list.el);
 }
