@@ -3,6 +3,8 @@
 //
 //	go run -C test ./bench memory commands                  print two sections; -h lists them all
 //	go run -C test ./bench -server /path/to/redis-server    compare with another server
+//	go run -C test ./bench -previous commands corners       fail if a cost is a fifth above the previous release's
+//	go run -C test ./bench cores                            the throughput from one core to all
 //	go run -C test ./bench features                         each feature at two sizes, the worst ratio first
 //	go run -C test ./bench -quick                           check only that the measurements work
 //

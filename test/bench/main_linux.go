@@ -14,6 +14,7 @@ import (
 
 	"vermilion/internal/testutil/oracletest"
 	"vermilion/test/oracle"
+	"vermilion/test/previous"
 )
 
 // A section is a measurement that can run by itself.
@@ -48,7 +49,7 @@ var allSections = append(slices.Clone(pageSections), section{"scale", measureSca
 	section{"loops", measureLoops}, section{"corners", measureCorners}, section{"long", measureLongCommands},
 	section{"search", measureSearch}, section{"resident", measureResident}, section{"sync", measureSync},
 	section{"shards", measureShards}, section{"tier", measureTier}, section{"text", measureText},
-	section{"features", measureFeatures})
+	section{"features", measureFeatures}, section{"cores", measureCores})
 
 // bench holds what all sections need.
 type bench struct {
@@ -57,7 +58,8 @@ type bench struct {
 	quick   bool
 	page    string // the file to update, or ""
 
-	hasDefaults bool // see withDefaults
+	withPrevious bool // the other server is the previous release
+	hasDefaults  bool // see withDefaults
 }
 
 // size returns a number of keys or commands, or a duration, reduced for -quick.
@@ -122,6 +124,8 @@ func main() {
 	flag.BoolVar(&b.quick, "quick", false, "use a twentieth of the data, to check that the measurements work")
 	flag.IntVar(&b.rounds, "rounds", 3, "number of measurements of which a figure is the median")
 	flag.StringVar(&b.page, "out", "", "Markdown `file` in which to replace the measured sections and their charts")
+	flag.BoolVar(&b.withPrevious, "previous", false,
+		"compare with the previous release, and fail if a cost has grown by a fifth")
 	flag.Func("server", "`path` of a server to compare with instead of Redis 8.8 and Valkey 9.1; may be repeated",
 		func(path string) error {
 			others = append(others, path)
@@ -136,6 +140,9 @@ func main() {
 	sections, err := selectSections(flag.Args())
 	if b.rounds < 1 {
 		err = errors.New("-rounds must be at least 1")
+	}
+	if b.withPrevious && (b.page != "" || len(others) != 0) {
+		err = errors.New("-previous cannot be combined with -out or -server")
 	}
 	if err == nil {
 		err = b.run(sections, others)
@@ -171,11 +178,16 @@ func selectSections(names []string) (sections []section, err error) {
 // run builds Vermilion, and compares it with the servers at otherPaths.
 func (b *bench) run(sections []section, otherPaths []string) error {
 	others, err := findServers(otherPaths)
+	pgo := "-pgo=cmd/redis-server/release.pgo" // as in the packages
+	if b.withPrevious {
+		others, pgo = make([]oracle.Binary, 1), "-pgo=off" // as package previous builds it
+		others[0], err = previous.Build()
+	}
 	if err != nil {
 		return err
 	}
 	progress("building the server")
-	ours, err := oracle.BuildOurs("-pgo=cmd/redis-server/release.pgo") // as in the packages
+	ours, err := oracle.BuildOurs(pgo)
 	if err != nil {
 		return err
 	}
@@ -217,6 +229,9 @@ func (b *bench) runSection(s section, origin string) error {
 	}
 	text += "<sub>" + origin + "</sub>\n"
 	fmt.Printf("## %s\n\n%s\n", s.name, text)
+	if b.withPrevious {
+		return checkRegressions(tables)
+	}
 	if b.page == "" {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -9,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"vermilion/test/previous"
 )
 
 // A table holds the figures of a measurement.
@@ -87,9 +90,29 @@ func (t *table) line(r row) string {
 		line += " " + formatFigure(figure) + " |"
 	}
 	if t.ratios {
-		line += fmt.Sprintf(" **%.2f** |", r.figures[0]/slices.Min(r.figures[1:len(r.figures)-t.beside]))
+		line += fmt.Sprintf(" **%.2f** |", t.ratio(r))
 	}
 	return line
+}
+
+func (t *table) ratio(r row) float64 {
+	return r.figures[0] / slices.Min(r.figures[1:len(r.figures)-t.beside])
+}
+
+// checkRegressions returns an error for each cost that is a fifth above that of the previous release.
+func checkRegressions(tables []*table) (err error) {
+	const limit = 1.2
+	for _, t := range tables {
+		if !t.ratios || t.columns[1] != previous.Name {
+			continue
+		}
+		for _, r := range t.rows {
+			if t.ratio(r) >= limit {
+				err = errors.Join(err, fmt.Errorf("%s: %.2f times the cost of the previous release", r.name, t.ratio(r)))
+			}
+		}
+	}
+	return err
 }
 
 // formatFigure formats a number with three significant digits, or as an integer if it has more.

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"vermilion/test/previous"
 )
 
 func TestCompare(t *testing.T) {
@@ -25,6 +27,18 @@ func TestCompare(t *testing.T) {
 	}
 	if !slices.Equal(order, []int{0, 1, 2, 1, 2, 0, 2, 0, 1}) {
 		t.Errorf("the order is %v, which does not rotate", order)
+	}
+}
+
+func TestRegressions(t *testing.T) {
+	rows := []row{{"equal", []float64{10, 10}}, {"noisy", []float64{11.9, 10}}, {"dearer", []float64{12, 10}}}
+	err := checkRegressions([]*table{
+		{columns: []string{"Vermilion", previous.Name}, ratios: true, rows: rows},
+		{columns: []string{"Vermilion", previous.Name}, rows: rows}, // more may be better
+		{columns: []string{"Compression on", "Compression off"}, ratios: true, rows: rows},
+	})
+	if want := "dearer: 1.20 times the cost of the previous release"; err == nil || err.Error() != want {
+		t.Errorf("got %v, want %q", err, want)
 	}
 }
 

@@ -27,7 +27,16 @@ var errNoHistory = errors.New("the previous release, which is not in the git his
 // Server returns the previous release of the server.
 func Server(t *testing.T) oracle.Binary {
 	t.Helper()
-	return oracle.Binary{Name: "previous", Path: Program(t, "redis-server"), IsOurs: true}
+	return oracle.Binary{Name: Name, Path: Program(t, "redis-server"), IsOurs: true}
+}
+
+// Name is the name of the server's oracle.Binary.
+const Name = "previous"
+
+// Build is like Server, for a program that is not a test.
+func Build() (oracle.Binary, error) {
+	dir, err := programs()
+	return oracle.Binary{Name: Name, Path: filepath.Join(dir, "redis-server"), IsOurs: true}, err
 }
 
 // Program returns the path of redis-server or redis-backup.
@@ -63,8 +72,9 @@ var programs = sync.OnceValues(func() (string, error) {
 
 // build compiles the programs of a commit. The directory dir appears only when they are complete.
 func build(commit, dir string) error {
-	const root = "../.."
-	if run(root, "git", "cat-file", "-e", commit) != nil {
+	top, err := exec.Command("git", "rev-parse", "--show-toplevel").Output()
+	root := strings.TrimSpace(string(top))
+	if err != nil || run(root, "git", "cat-file", "-e", commit) != nil {
 		return errNoHistory
 	}
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
