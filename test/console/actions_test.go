@@ -223,11 +223,27 @@ func TestDoubleClicksInTopologies(t *testing.T) {
 		p.writeOnce(leader, "raft|add", "Add a node > dialog input = "+added.Entry+" > Add")
 		p.sees("not connected")
 		p.writeOnce(leader, "raft|remove", "Remove a node > Remove")
+		p.goTo("topology")
+		p.writeOnce(leader, "raft|transfer", "Transfer leadership > Transfer")
+	})
+	t.Run("Sentinel", func(t *testing.T) {
+		master := startMaster(t)
+		startReplica(t, master)
+		p, _ := visitSentinels(t, master)
+		p.writeOnce(master, "failover", "Fail over > Fail over")
 	})
 	t.Run("cluster", func(t *testing.T) {
-		nodes, added := cluster(t, 2), clusterNode(t)
+		nodes, added := cluster(t, 3), clusterNode(t)
 		p := open(t, nodes[0], "#/topology")
-		p.writeOnce(added, "cluster|meet", "Add a node > dialog input = "+added.Addr+" > Review plan > Apply")
+		p.writeOnce(added, "cluster|meet", "Add a node > dialog input = "+added.Addr+" > dialog select = "+
+			nodeID(t, nodes[1])+" > Review plan > Apply")
+		p.acceptPlans()
+		p.sees("up to date")
+		p.writeOnce(added, "cluster|failover", "Fail over > Fail over")
+		p.sees("is the master.")
+		p.goTo("topology")
+		p.sees("up to date")
+		p.writeOnce(nodes[0], "cluster|forget", "Remove a node > dialog select = "+nodes[1].Addr+" > Review plan > Apply")
 	})
 }
 
