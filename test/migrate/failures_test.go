@@ -1,6 +1,7 @@
 package migrate
 
 import (
+	"bytes"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -105,6 +106,34 @@ func TestTakeOver(t *testing.T) {
 		w.end()
 		second.cutOver()
 		same(t, source, target)
+	})
+}
+
+// The connection may also be lost while the tool compares a key whose renewal has found no TTL.
+func TestTargetLosesChangesDuringACheck(t *testing.T) {
+	t.Parallel()
+	tooltest.Simulate(t, func(t *testing.T) {
+		source := serve(t, tooltest.Ours(t)).session(t)
+		target := serve(t, tooltest.Ours(t), "--rename-command", "CONFIG", "") // so it has no import-mode
+		reached, restarted := make(chan struct{}), make(chan struct{})
+		proxy := cutOnce(t, target.address(), func(request []byte) bool {
+			if !bytes.Contains(request, []byte("DUMP\r\n$7\r\nsession")) {
+				return false
+			}
+			close(reached)
+			<-restarted
+			return true
+		})
+		r := start(t, source.address(), proxy)
+		r.awaitOutput("replicating changes")
+		snapshot := target[0].Save()
+		source.run(t, "SET order paid; SET session 1; EXPIRE session 5000")
+		<-reached
+		target[0].RevertTo(snapshot)
+		close(restarted)
+		r.awaitOutput("resuming from the last checkpoint")
+		r.cutOver()
+		oracle.Want(t, target[0].Client(t), "paid", "GET", "order")
 	})
 }
 

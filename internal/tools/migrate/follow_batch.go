@@ -2,6 +2,7 @@ package migrate
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -165,7 +166,7 @@ func (f *follower) newBatch(slot int, l *slotQueue) *batch {
 
 // handleRejections marks the keys of rejected changes as dirty, so that they are copied again at the end. If a
 // rejection aborted the whole transaction, the other changes are queued again.
-func (f *follower) handleRejections(b *batch) error {
+func (f *follower) handleRejections(b *batch) (err error) {
 	failed := map[int]string{}
 	aborted := ""
 	doubtful := map[string]bool{}
@@ -202,7 +203,7 @@ func (f *follower) handleRejections(b *batch) error {
 		return fmt.Errorf("the target rejected a transaction: %s%s", text, aborted)
 	}
 	if aborted == "" { // otherwise the keys stay in the dirty set
-		defer f.settleChecks(doubtful)
+		defer func() { err = cmp.Or(err, f.settleChecks(doubtful)) }()
 	}
 	if len(failed) == 0 {
 		return nil

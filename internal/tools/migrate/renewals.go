@@ -84,7 +84,7 @@ func (c *check) passes(reply resp.Value) bool {
 
 // settleChecks acts on the checks of a transaction. doubtful has an entry for each written key, in the format of
 // dirtyEntry. It is true if a check has failed for the key.
-func (f *follower) settleChecks(doubtful map[string]bool) {
+func (f *follower) settleChecks(doubtful map[string]bool) error {
 	byDB := map[int][]string{}
 	for entry, hasFailed := range doubtful {
 		if db, key := parseDirtyEntry(entry); hasFailed && !f.dirty[entry] {
@@ -92,7 +92,11 @@ func (f *follower) settleChecks(doubtful map[string]bool) {
 		}
 	}
 	for db, keys := range byDB {
-		for _, key := range f.wrongKeys(db, keys) {
+		wrong, err := f.wrongKeys(db, keys)
+		if err != nil {
+			return err
+		}
+		for _, key := range wrong {
 			f.dirty[dirtyEntry(db, []byte(key))] = true
 			f.report.once(f.report.logf, "the target may have expired keys before their renewal arrived; they will "+
 				"be copied again at the cutover")
@@ -103,12 +107,13 @@ func (f *follower) settleChecks(doubtful map[string]bool) {
 			f.changeDirtySet("SREM", db, []byte(key))
 		}
 	}
+	return nil
 }
 
 // wrongKeys returns those of the keys of a source database that may be wrong in the target.
-func (f *follower) wrongKeys(db int, keys []string) (wrong []string) {
+func (f *follower) wrongKeys(db int, keys []string) (wrong []string, err error) {
 	if f.link == nil {
-		return slices.DeleteFunc(keys, func(key string) bool { return !f.overdue.mayHaveSpoiled(db, key) })
+		return slices.DeleteFunc(keys, func(key string) bool { return !f.overdue.mayHaveSpoiled(db, key) }), nil
 	}
 	if f.source == nil {
 		f.source, _ = newClient(f.shard.endpoint, "", 0, f.report.logf) // without it, the keys are copied again
@@ -118,7 +123,10 @@ func (f *follower) wrongKeys(db int, keys []string) (wrong []string) {
 		var src, dst []dumpedKey
 		if f.source != nil {
 			src, _ = f.source.dumpKeys(db, chunk)
-			dst, _ = f.target.dumpKeys(targetDB, chunk)
+			// The error may be the only sign that the target has restarted with older data.
+			if dst, err = f.target.dumpKeys(targetDB, chunk); err != nil && !isRefusal(err) {
+				return nil, err
+			}
 		}
 		for i, key := range chunk {
 			if i >= len(src) || i >= len(dst) || src[i].payload.IsError() ||
@@ -127,7 +135,7 @@ func (f *follower) wrongKeys(db int, keys []string) (wrong []string) {
 			}
 		}
 	}
-	return wrong
+	return wrong, nil
 }
 
 // overdueKeys stands in for the source when that is a file. It holds the keys, in the format of dirtyEntry, that the
