@@ -301,6 +301,54 @@ func TestJSONEditKeepsOtherChanges(t *testing.T) {
 	holds(t, c, value("Tarp", 7), "GET", "text")
 }
 
+// An edit does not go to the element of an array that has moved into the place of the edited one.
+func TestJSONEditOfMovedElement(t *testing.T) {
+	t.Parallel()
+	s := serveData(t, oracle.Ours(t))
+	c := s.Client(t)
+	const rest = `[{"n":"y","q":1}]`
+	c.Must(t, "JSON.SET", "doc", "$", `[{"n":"x","q":1},{"n":"y","q":1}]`)
+	c.Must(t, "SET", "text", `[{"n":"x","q":1},{"n":"y","q":1}]`)
+	p := s.open(t, "#/keys/doc")
+	edit := func(meanwhile ...string) {
+		p.press("details.json details summary")
+		p.press(`[aria-label="Change q: 1"]`)
+		c.Must(t, meanwhile...)
+		p.fill("dialog input", "99\r")
+	}
+	edit("JSON.ARRPOP", "doc", "$", "0")
+	p.sees("The value has changed")
+	holds(t, c, rest, "JSON.GET", "doc")
+
+	p.goTo("keys/text")
+	p.choose("select[name=as]", "JSON")
+	edit("SET", "text", rest)
+	p.sees("Another client has changed")
+	holds(t, c, rest, "GET", "text")
+}
+
+// Deleting a consumer or a group drops no message that the question has not counted.
+func TestDeletingWhatHasReceivedAJob(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	c := s.Client(t)
+	fillJobs(t, c)
+	c.Must(t, "XGROUP", "CREATECONSUMER", "jobs", "workers", "bob")
+	p := open(t, s, "#/keys/jobs")
+	p.click("workers")
+	for i, step := range [][2]string{{"bob", "0 pending messages"}, {"workers", "4 pending messages"}} {
+		p.press(`[aria-label="Delete ` + step[0] + `"]`)
+		p.sees(step[1])
+		id := fmt.Sprint(4+i, "-0")
+		c.Must(t, "XADD", "jobs", id, "task", "new")
+		c.Must(t, "XREADGROUP", "GROUP", "workers", "bob", "STREAMS", "jobs", ">")
+		p.press("dialog button.danger")
+		p.sees("The message " + id + " is pending.")
+		p.click("Cancel")
+	}
+	oracle.WantPart(t, c, "5 1-0 5-0", "XPENDING", "jobs", "workers")
+}
+
 // No dialog recreates a key that is deleted while it is open.
 func TestNothingIsRecreated(t *testing.T) {
 	t.Parallel()

@@ -33,12 +33,7 @@ export function showGroups(el, ctx, key) {
 		return promptValues('New group', { name: ['Name', '', { required: true }], from }, save, 'Create');
 	}
 
-	async function destroy({ name, pending }) {
-		if (await confirmDelete(`Delete this group and its ${plural(pending, 'pending message')}?`, name)) {
-			open(undefined);
-			await write(['XGROUP', 'DESTROY', key, name], 'The group was already deleted.');
-		}
-	}
+	const destroy = ({ name }) => remove(ctx, key, name);
 
 	const list = table(
 		[
@@ -60,6 +55,20 @@ export function showGroups(el, ctx, key) {
 	});
 }
 
+// remove deletes a group or, if one is given, its consumer. It asks again if that has received a message meanwhile.
+/** @param {Context} ctx */
+async function remove(ctx, key, group, ...consumer) {
+	const [noun, verb] = consumer.length ? ['consumer', 'DELCONSUMER'] : ['group', 'DESTROY'];
+	const [, , last, owners] = await ctx.view.run('XPENDING', key, group);
+	const isMeant = ([name]) => consumer.every((own) => displayName(own) === displayName(name));
+	const n = (owners ?? []).filter(isMeant).reduce((sum, [, pending]) => sum + Number(pending), 0);
+	if (await confirmDelete(`Delete this ${noun} and its ${plural(n, 'pending message')}?`, consumer[0] ?? group)) {
+		const newer = ['XPENDING', key, group, n ? '(' + last : '-', '+', 1, ...consumer];
+		const describe = ([now]) => `The message ${now[0]?.[0]} is pending.`;
+		await writers(ctx, key).replace(newer, [], [['XGROUP', verb, key, group, ...consumer]], { describe });
+	}
+}
+
 /** @param {Context} ctx */
 function groupDetails(ctx, key, group) {
 	const { write } = writers(ctx, key);
@@ -71,18 +80,14 @@ function groupDetails(ctx, key, group) {
 		return promptValues(`Reassign ${id} to another consumer`, { to }, save, 'Reassign');
 	}
 
-	async function remove({ name, pending }) {
-		if (await confirmDelete(`Delete this consumer and its ${plural(pending, 'pending message')}?`, name)) {
-			await write(['XGROUP', 'DELCONSUMER', key, group, name]);
-		}
-	}
+	const dismiss = ({ name }) => remove(ctx, key, group, name);
 
 	const consumers = table(
 		[
 			{ title: 'Consumer', cell: ({ name }) => displayName(name) },
 			{ title: 'Pending', number: true, cell: ({ pending }) => count(pending) },
 			{ title: 'Last seen', number: true, cell: ({ idle }) => duration(idle / 1000) + ' ago' },
-			{ title: '', cell: (row) => rowButton(ctx, 'XGROUP DELCONSUMER', 'Delete', row.name, () => remove(row)) },
+			{ title: '', cell: (row) => rowButton(ctx, 'XGROUP DELCONSUMER', 'Delete', row.name, () => dismiss(row)) },
 		],
 		{ label: 'Consumers', empty: 'No consumers.' },
 	);

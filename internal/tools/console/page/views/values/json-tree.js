@@ -56,10 +56,10 @@ export function formatJSON(text) {
 // quoteName quotes a name for a JSONPath, which has no escapes for control characters.
 export const quoteName = (name) => `"${name.replace(/["\\]/g, '\\$&')}"`;
 
-// locate parses valid JSON into nodes, {name, path, start, end, children}, that know their JSONPath and their place
-// in the text.
+// locate parses valid JSON into nodes, {name, path, start, end, children, element}, that know their JSONPath and their
+// place in the text. element is the outermost element of an array that contains the node, if any.
 function locate(text) {
-	const open = [{ name: '', path: '', start: -1, end: -1, children: [] }];
+	const open = [{ name: '', path: '', start: -1, end: -1, children: [], element: null }];
 	let name = null; // of the next value in an object
 	for (const { 0: token, index: start } of text.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[[\]{}]|[^\s,:[\]{}]+/g)) {
 		const parent = open.at(-1);
@@ -71,7 +71,8 @@ function locate(text) {
 			const children = token === '[' || token === '{' ? [] : null;
 			const step = name ?? parent.children.length;
 			const path = parent.path ? `${parent.path}[${name === null ? step : quoteName(name)}]` : '$';
-			const node = { name: String(step), path, start, end: start + token.length, children };
+			const node = { name: String(step), path, start, end: start + token.length, children, element: null };
+			node.element = parent.element ?? (text[parent.start] === '[' ? node : null);
 			parent.children.push(node);
 			open.push(...(children ? [node] : []));
 			name = null;
@@ -80,13 +81,20 @@ function locate(text) {
 	return { ...open[0].children[0], name: '' };
 }
 
-// replaceAt returns a JSON text in which the value at path, which must still be token, is replaced.
-export function replaceAt(text, { path, token }, value) {
+// identify returns the path of a scalar, and the part of the text that must be unchanged for that path to mean the same
+// value. In an array, that is the whole element, because another one may take its index.
+function identify(text, node) {
+	const { path, start, end } = node.element ?? node;
+	return { path: node.path, seen: { path, token: text.slice(start, end) } };
+}
+
+// replaceAt returns a JSON text in which a scalar is replaced. It must still be as identify has described it.
+export function replaceAt(text, { path, seen }, value) {
 	let node = parseJSON(text) && locate(text);
 	while (node && node.path !== path) {
 		node = node.children?.findLast((child) => path.startsWith(child.path));
 	}
-	if (!node || text.slice(node.start, node.end) !== token) {
+	if (!node || identify(text, node).seen.token !== seen.token) {
 		throw new Error('Another client has changed or deleted this value, so nothing was changed.');
 	}
 	return text.slice(0, node.start) + value + text.slice(node.end);
@@ -96,9 +104,9 @@ export function replaceAt(text, { path, token }, value) {
 export const newExpansion = () => new Map([['$', maxChildren]]);
 
 // jsonTree renders a JSON text; children are rendered when their parent is expanded. If save is given, scalars are
-// editable. It is called, as by promptValues, with the scalar's {path, token} and the new value. A later tree
+// editable. It is called, as by promptValues, with the result of identify and the new value. A later tree
 // with the same expanded looks the same.
-/** @param {false | ((scalar: {path: string, token: string}, value: string) => unknown)} [save] */
+/** @param {false | ((scalar: ReturnType<identify>, value: string) => unknown)} [save] */
 export function jsonTree(text, save, expanded = newExpansion(), node = locate(text)) {
 	const { name, path, start, end, children } = node;
 	const label = name === '' ? null : h('span.name', name + ': ');
@@ -108,7 +116,7 @@ export function jsonTree(text, save, expanded = newExpansion(), node = locate(te
 		const onclick = () =>
 			promptValues(`Change ${name}`, { value: ['JSON value', token, {}] }, ({ value }) => {
 				JSON.parse(value.data ? '' : value); // it must be one value, in UTF-8
-				return value === token || (save && save({ path, token }, value));
+				return value === token || (save && save(identify(text, node), value));
 			});
 		const edit = { type: 'button', 'aria-label': `Change ${name}: ${token}`, onclick };
 		return h('div.json', label, save ? h('button.plain.' + kind, edit, token) : h('span.' + kind, token));

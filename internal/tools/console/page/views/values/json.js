@@ -20,8 +20,8 @@ export default {
 		const expanded = newExpansion();
 		let text = '';
 		const describe = ([now]) => (now === '[]' ? null : now.slice(1, -1));
-		const save = ({ path, token }, value) =>
-			replace(['JSON.GET', key, path], `[${token}]`, [['JSON.SET', key, path, value, 'XX']], {
+		const save = ({ path, seen }, value) =>
+			replace(['JSON.GET', key, seen.path], `[${seen.token}]`, [['JSON.SET', key, path, value, 'XX']], {
 				describe,
 				refusal: `No value at ${path}.`,
 			});
