@@ -53,8 +53,8 @@ func (h Hash) Fields() (it HashIterator) {
 }
 
 // ScanPage returns an iterator over the next fields of an HSCAN page and advances the page's cursor. One call covers a
-// whole listpack, or some buckets of a hashtable. The hash may be modified between calls; every field that exists for the
-// entire scan is visited.
+// whole listpack, or some buckets of a hashtable. The hash may be modified between calls; every field that exists for
+// the entire scan is visited.
 func (h Hash) ScanPage(p *table.Page) (it HashIterator) {
 	switch {
 	case h.e.PlainEncoding().Packed():

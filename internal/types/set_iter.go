@@ -88,8 +88,8 @@ func (s Set) Members() (it SetIterator) {
 }
 
 // ScanPage returns an iterator over the next members of an SSCAN page and advances the page's cursor. One call covers
-// some buckets of a hashtable, or the whole set for other encodings. The set may be modified between calls; every member
-// that exists for the entire scan is visited.
+// some buckets of a hashtable, or the whole set for other encodings. The set may be modified between calls; every
+// member that exists for the entire scan is visited.
 func (s Set) ScanPage(p *table.Page) (it SetIterator) {
 	if !s.IsHashtable() {
 		p.Cursor = 0

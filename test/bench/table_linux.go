@@ -107,8 +107,8 @@ func checkRegressions(tables []*table) (err error) {
 			continue
 		}
 		for _, r := range t.rows {
-			if t.ratio(r) >= limit {
-				err = errors.Join(err, fmt.Errorf("%s: %.2f times the cost of the previous release", r.name, t.ratio(r)))
+			if ratio := t.ratio(r); ratio >= limit {
+				err = errors.Join(err, fmt.Errorf("%s: %.2f times the cost of the previous release", r.name, ratio))
 			}
 		}
 	}

@@ -80,7 +80,8 @@ func parseCertificates(file string, text []byte) (certs []*x509.Certificate, err
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
 		switch block.Type {
 		case "TRUSTED CERTIFICATE": // it may also restrict or deny the trust, so it is not read as a plain one
-			return nil, conversion("a TRUSTED CERTIFICATE is not supported", "openssl storeutl -certs -out new.crt "+file)
+			return nil, conversion("a TRUSTED CERTIFICATE is not supported",
+				"openssl storeutl -certs -out new.crt "+file)
 		case "CERTIFICATE":
 			cert, err := x509.ParseCertificate(block.Bytes)
 			if err != nil {
