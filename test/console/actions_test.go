@@ -247,6 +247,23 @@ func TestDoubleClicksInTopologies(t *testing.T) {
 	})
 }
 
+// The second half of a double click on a dialog's button selects no text behind it, which would pause the updates.
+func TestDoubleClickSelectsNothing(t *testing.T) {
+	t.Parallel()
+	p := open(t, serve(t), "#/slowlog")
+	p.click("Reset")
+	p.eval(`Object.defineProperty(Event.prototype, 'timeStamp', { value: performance.now() + 1e6 }); ''`)
+	at := p.pointAt("Reset")
+	p.clickAt(at, 1)
+	p.sees("The entries were deleted.")
+	p.eval(`document.body.insertAdjacentHTML('beforeend', '<p id=behind>' + 'word'.repeat(400));
+		behind.style.cssText = 'position: fixed; inset: 0; margin: 0; font-size: 90px; word-break: break-all'; ''`)
+	p.clickAt(at, 2)
+	if selected := p.eval(`String(getSelection())`); selected != "" {
+		t.Errorf("%.20q is selected", selected)
+	}
+}
+
 // A click does not go to a row that has just taken the place of the one at which the user has aimed.
 func TestMovedRow(t *testing.T) {
 	t.Parallel()
@@ -325,6 +342,20 @@ func TestJSONEditOfMovedElement(t *testing.T) {
 	edit("SET", "text", rest)
 	p.sees("Another client has changed")
 	holds(t, c, rest, "GET", "text")
+}
+
+func TestEditOfMovedListElement(t *testing.T) {
+	t.Parallel()
+	s := serve(t)
+	c := s.Client(t)
+	c.Must(t, "RPUSH", "queue", "a", "b")
+	p := open(t, s, "#/keys/queue")
+	p.press(`[aria-label="Edit 1"]`)
+	p.fill("dialog textarea", "B")
+	c.Must(t, "LPUSH", "queue", "z")
+	p.press("dialog button.primary")
+	p.sees("Another element has this index now")
+	oracle.Want(t, c, "z a b", "LRANGE", "queue", "0", "-1")
 }
 
 // Deleting a consumer or a group drops no message that the question has not counted.

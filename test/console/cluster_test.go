@@ -272,6 +272,22 @@ func TestClusterFailover(t *testing.T) {
 	p.sees("Done: " + nodes[1].Addr + " is the master.")
 }
 
+// A console on a replica offers the same operations, and names the slots of a shard that is down with its replica.
+func TestClusterSeenFromAReplica(t *testing.T) {
+	t.Parallel()
+	nodes, own, other := cluster(t, 2), clusterNode(t), clusterNode(t)
+	for i, replica := range []*oracle.Server{own, other} {
+		addToCluster(t, nodes[i], replica)
+		replica.Client(t).AwaitAccepted(t, "Unknown node", "CLUSTER", "REPLICATE", nodeID(t, nodes[i]))
+	}
+	oracle.AwaitPart(t, own.Client(t), "slave "+nodeID(t, nodes[1]), "CLUSTER", "NODES")
+	p := open(t, own, "#/topology")
+	p.sees("Add a node")
+	other.Kill()
+	nodes[1].Kill()
+	p.sees("8,192 slots cannot be served")
+}
+
 // A plan can be accepted only with its ID, and fails if the cluster has changed since it was made.
 func TestOutdatedPlan(t *testing.T) {
 	t.Parallel()

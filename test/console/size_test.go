@@ -6,7 +6,7 @@ import (
 )
 
 // maxPageBytes limits the total uncompressed size of the page's files, not counting JavaScript comment lines.
-const maxPageBytes = 380_000
+const maxPageBytes = 381_000
 
 func TestSize(t *testing.T) {
 	t.Parallel()

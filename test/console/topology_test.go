@@ -173,6 +173,23 @@ func TestSentinelFailoverToFrozenReplica(t *testing.T) {
 	p.sees("Healthy")
 }
 
+// A failover is not repeated on the new master if another one has happened while the dialog was open.
+func TestOutdatedSentinelFailover(t *testing.T) {
+	t.Parallel()
+	master := startMaster(t)
+	replica := startReplica(t, master)
+	guard := sentinel(t, "sentinel monitor main "+master.HostPort()+" 1\n")
+	p := visit(t, start(t, "sentinel://"+guard.Addr+"/main")+"#/topology")
+	p.sees("1 of 1 Sentinels must agree")
+	p.click("Fail over")
+	p.sees("The Sentinels choose")
+	c := guard.Client(t)
+	c.AwaitAccepted(t, "NOGOODSLAVE", "SENTINEL", "FAILOVER", "main")
+	oracle.AwaitPart(t, c, "address="+replica.Addr, "INFO", "sentinel")
+	p.press("dialog .primary")
+	p.sees("no longer name " + master.Addr)
+}
+
 // A manual Sentinel failover fails while the replica refuses to take over, and succeeds afterwards. An automatic
 // failover follows when the new master dies.
 func TestSentinelTopology(t *testing.T) {

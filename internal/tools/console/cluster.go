@@ -115,7 +115,8 @@ var clusterActions = []struct {
 	{"rebalance", migrationCommands},
 	{"reshard", migrationCommands},
 	{"fix", append([]string{"CLUSTER ADDSLOTS", "CLUSTER DELSLOTS", "CLUSTER BUMPEPOCH"}, migrationCommands...)},
-	{"add-node", []string{"CLUSTER MEET", "CLUSTER REPLICATE", "FUNCTION DUMP", "FUNCTION RESTORE"}},
+	// FUNCTION RESTORE runs only on the new node, and a replica would refuse the check for it.
+	{"add-node", []string{"CLUSTER MEET", "CLUSTER REPLICATE", "FUNCTION DUMP"}},
 	{"del-node", []string{"CLUSTER FORGET", "CLUSTER REPLICATE", "CLUSTER RESET"}},
 }
 

@@ -8,6 +8,7 @@ const reactionTime = 500; // milliseconds that a user needs to notice a change
 const running = new Set(); // by name, because a refresh replaces the buttons
 let pointer = { clientX: -1, clientY: -1 };
 let aim = { label: '', clickedAt: -Infinity, movedAt: -Infinity }; // the button under the pointer
+let actedAt = -Infinity; // the last click on any button
 
 /** @param {Element} [control] */
 const labelOf = (control) => control?.ariaLabel ?? control?.getAttribute('title') ?? control?.textContent;
@@ -65,7 +66,7 @@ function filterClick(event) {
 	}
 	const isRepeat = event.detail > 1 || event.timeStamp - aim.clickedAt < reactionTime;
 	if (!isRepeat && event.timeStamp - aim.movedAt >= reactionTime) {
-		aim.clickedAt = event.timeStamp;
+		actedAt = aim.clickedAt = event.timeStamp;
 		return;
 	}
 	event.preventDefault();
@@ -78,6 +79,11 @@ function filterClick(event) {
 addEventListener('pointermove', followPointer);
 addEventListener('pointerdown', followPointer);
 addEventListener('click', filterClick, { capture: true });
+addEventListener('mousedown', (event) => {
+	if (event.detail > 1 && event.timeStamp - actedAt < 2 * reactionTime) {
+		event.preventDefault(); // it would select the text behind a dialog, which pauses the updates
+	}
+});
 addEventListener('keydown', (event) => {
 	if (event.repeat && event.key === 'Enter' && !(event.target instanceof HTMLTextAreaElement)) {
 		event.preventDefault();

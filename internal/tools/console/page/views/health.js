@@ -38,14 +38,6 @@ const rules = [
 	},
 	{
 		bad: true,
-		find: (info) =>
-			info.cluster_state === 'fail' && [
-				'The cluster is down: not all slots are covered.',
-				'Restart the failed masters, or fail over to their replicas.',
-			],
-	},
-	{
-		bad: true,
 		raft: true,
 		find: (info) =>
 			info.raft_has_quorum === 0 && [

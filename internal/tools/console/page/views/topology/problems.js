@@ -56,22 +56,19 @@ export function serverProblems(group, server) {
 
 function unreachable(group, server) {
 	const text = `${server.name} is not responding.`;
-	const replicas = group.replicas(server);
-	if (server.slotCount > 0 && replicas.length === 0) {
+	const hasSuccessor = group.replicas(server).some(({ info }) => info);
+	if (server.slotCount > 0 && !hasSuccessor) {
 		return {
 			bad: true,
 			text,
 			advice:
-				`Its ${plural(server.slotCount, 'slot')} cannot be served, and it has no replica. Restart it. ` +
+				`Its ${plural(server.slotCount, 'slot')} cannot be served, and it has no replica that responds. ` +
+				'By default, the whole cluster is then down. Restart it. ' +
 				'If it is permanently lost, “Fix” reassigns its slots, without their keys.',
 		};
 	}
-	if (replicas.some(({ info }) => info)) {
-		return {
-			bad: true,
-			text,
-			advice: 'Restart it, or promote a replica with “Fail over”.',
-		};
+	if (hasSuccessor) {
+		return { bad: true, text, advice: 'Restart it, or promote a replica.' };
 	}
 	return { bad: true, text, advice: 'Restart it, or check that redis-console can reach it.' };
 }

@@ -87,11 +87,12 @@ export class Sentinels {
 	}
 
 	async failOver(operation, group) {
+		const old = this.first.address;
 		const confirmed = await dialog(
 			'Fail over',
 			steps(
 				'The Sentinels choose the most up-to-date replica.',
-				`That replica becomes the master. ${this.first.address} and the other replicas then replicate from it.`,
+				`That replica becomes the master. ${old} and the other replicas then replicate from it.`,
 				'Vermilion and Valkey 9 Sentinels pause writes until the replica has caught up, so no data is lost.',
 				'With other Sentinels, the most recent writes may be lost.',
 			),
@@ -100,7 +101,11 @@ export class Sentinels {
 		if (!confirmed) {
 			return;
 		}
-		const { host, address: old } = this.first;
+		await this.refresh();
+		if (this.first?.address !== old) {
+			throw new Error(`The Sentinels no longer name ${old} as the master, so nothing was changed.`);
+		}
+		const { host } = this.first;
 		const run = (...more) => this.ctx.forNode(host).run('SENTINEL', 'FAILOVER', this.master, ...more);
 		const lacksOption = ({ message }) => /unknown|wrong number|syntax|not support/i.test(message);
 		await run('COORDINATED').catch((error) => (lacksOption(error) ? run() : Promise.reject(error)));

@@ -17,9 +17,15 @@ export default {
 	mount(el, ctx, key) {
 		const { write, replace } = writers(ctx, key);
 
+		// A push or a pop moves the elements, so the user may not overrule a conflict.
+		const describe = () => {
+			throw new Error('Another element has this index now, so nothing was changed.');
+		};
+		const change = (index, value, ...commands) => replace(['LINDEX', key, index], value, commands, { describe });
+
 		async function edit([index, preview]) {
 			const value = await fullValue(preview, maxEditableBytes);
-			const save = (to) => replace(['LINDEX', key, index], value, [['LSET', key, index, to.value]]);
+			const save = (to) => change(index, value, ['LSET', key, index, to.value]);
 			await promptValues(`Element ${index}`, { value: ['Value', value] }, save);
 		}
 
@@ -30,10 +36,7 @@ export default {
 			}
 			if (value instanceof Truncated || (await ctx.view.run('LPOS', key, value, 'RANK', 2)) !== null) {
 				const mark = 'deleted:' + crypto.getRandomValues(new Uint32Array(4)).join('');
-				await replace(['LINDEX', key, index], value, [
-					['LSET', key, index, mark],
-					['LREM', key, 1, mark],
-				]);
+				await change(index, value, ['LSET', key, index, mark], ['LREM', key, 1, mark]);
 			} else {
 				await write(['LREM', key, 1, value], 'The element was already deleted.');
 			}
