@@ -75,7 +75,7 @@ func TestCacheWithoutMaxmemory(t *testing.T) {
 		c.Must(t, "SET", strconv.Itoa(i), value)
 	}
 	used := c.InfoInt(t, "used_memory")
-	if needed := memory.NewLimit(memory.Settings{Maxmemory: used}).Needed(); needed < capacity*9/10 {
+	if needed := memory.NewLimit(memory.Settings{Maxmemory: uint64(used)}).Needed(); needed < capacity*9/10 {
 		t.Errorf("the cache holds %d MiB, for which the sizing rule asks only %d", used/mib, needed/mib)
 	}
 }
