@@ -67,6 +67,8 @@
 //
 //	v1/KIND/SHARD_ID_START_END_FROM_TO_LASTWRITE_WRITER_DETAIL
 //
+// Its fields are:
+//
 //   - SHARD: main, or the name of a shard of a cluster. A Raft group is main until its leader has raft-cluster. A
 //     timeline belongs to the shard that its last object names.
 //   - ID: The replication ID.

@@ -113,7 +113,7 @@ export class Nodes {
 	// setParameter sets a parameter on nodes, and returns the failures as runOn does. Unless seen is null, the first
 	// node must still have that value. If it does not, the user is shown format(its value), and may cancel. The result
 	// is then null.
-	async setParameter(nodes, name, seen, value, format = String) {
+	async setParameter(nodes, name, seen, value, format = (now) => now) {
 		const [first, ...others] = nodes;
 		const ctx = this.ctx.withConsent();
 		const command = ['CONFIG', 'SET', name, value];

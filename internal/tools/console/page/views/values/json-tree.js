@@ -106,7 +106,7 @@ export const newExpansion = () => new Map([['$', maxChildren]]);
 // jsonTree renders a JSON text; children are rendered when their parent is expanded. If save is given, scalars are
 // editable. It is called, as by promptValues, with the result of identify and the new value. A later tree
 // with the same expanded looks the same.
-/** @param {false | ((scalar: ReturnType<identify>, value: string) => unknown)} [save] */
+/** @param {false | ((scalar: ReturnType<typeof identify>, value: string) => unknown)} [save] */
 export function jsonTree(text, save, expanded = newExpansion(), node = locate(text)) {
 	const { name, path, start, end, children } = node;
 	const label = name === '' ? null : h('span.name', name + ': ');
