@@ -25,7 +25,7 @@
 //
 // # Rejected protections against rollbacks
 //
-//   - If a restarted master fetched the data back from a replica, anyone who may send PSYNC could write the dataset.
+//   - If a restarted master fetched the data back from a replica, any user allowed PSYNC could write the dataset.
 //   - A replica that refused a Redis master that went backwards would never be promoted, because that master answers.
 //   - The master does not yield to a replica that calls late. That replica may have one write more than the master
 //     loaded, while the master has accepted thousands since.

@@ -60,7 +60,7 @@
 //   - Persistence.Replace replaces the dataset.
 //   - changelog.Log knows the dataset's position, and how much has committed.
 //   - A dataset.Section holds state outside the keys.
-//   - Config.Sharded says whether keys are divided by slots, and Config.Failover who decides a failover.
+//   - Config.Sharded is true if keys are divided by slots. Config.Failover selects what decides a failover.
 //   - layout.Layout has the shards and slots of either kind of cluster.
 //
 // # Offsets

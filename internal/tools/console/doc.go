@@ -84,7 +84,7 @@
 // # Limits and rare cases
 //
 //   - Logins: without --proxy, all users behind a proxy share one limit on wrong passwords. --name prevents DNS
-//     rebinding. A user who may not use the database of the address starts in the first one that is allowed. The
+//     rebinding. If the user's ACL denies the database in the URL, the first allowed database opens. The
 //     entries of --allow may have ports. The systemd service cannot read the server's data or logs.
 //   - Buttons act once on a double click, and ignore a click for half a second after they have moved under the pointer.
 //   - Memory splits names at any of ":/._|#", or at "-" if a name has none of these. It says if it has left out keys

@@ -36,6 +36,6 @@
 // cluster-slot-migration-sync-buffer-drain-timeout. The same holds when the compressed or cold values that clients have
 // changed meanwhile exceed the source's free memory plus the allowance for snapshots.
 //
-// The groups of a stream and single elements move whole, and so does a key that a snapshot is reading at the same time.
+// A stream's consumer groups, a single element, and a key that a snapshot is reading are each sent in one piece.
 // A key that moves in pieces loses its idle times. A large hash with long indexed fields moves slowly.
 package slotmigration

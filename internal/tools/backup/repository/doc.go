@@ -27,8 +27,8 @@
 //
 // A master that is behind the recorded offset of its own replication ID has been put back to a snapshot of its machine
 // or, in a Raft group, of all disks. It gets a new timeline. Such a master may have passed the recorded offset before
-// the writer returns. A writer therefore resumes a little before the newest recorded position, which is that of its
-// spool while the repository is unreachable. It compares the overlap with the longest tail that the master's backlog
+// the writer returns. A writer therefore resumes a little before the newest recorded position, taken from its
+// spool if the repository is unreachable. It compares the overlap with the longest tail that the master's backlog
 // has, and a difference also begins a new timeline.
 //
 // For an encrypted repository, only the spool has the checksum of the bytes, so a writer with a new spool compares the
