@@ -87,6 +87,40 @@ func TestConditionUnderWrites(t *testing.T) {
 	}
 }
 
+// Apply anyway replaces only the value that the dialog has shown. A value that keeps changing takes a second consent.
+func TestChangeBehindDialog(t *testing.T) {
+	t.Parallel()
+	s := serveData(t, oracle.Real(t))
+	c := s.Client(t)
+	c.Must(t, "SET", "greeting", "hello")
+	p := s.open(t, "#/keys/greeting")
+	p.sees("hello")
+	p.fill("textarea", "good evening")
+	c.Must(t, "SET", "greeting", "good morning")
+	p.click("Save")
+	p.sees("good morning")
+	c.Must(t, "SET", "greeting", "good day")
+	p.click("Apply anyway")
+	p.sees("The value keeps changing")
+	p.sees("good day")
+	oracle.Want(t, c, "good day", "GET", "greeting")
+	c.Must(t, "SET", "greeting", "good night")
+	p.click("Overwrite")
+	p.sees("Saved.")
+	oracle.Want(t, c, "good evening", "GET", "greeting")
+
+	c = s.Own(t)
+	p.eval(`location.hash = '#/config'; ''`)
+	p.press(`[aria-label="Change timeout"]`)
+	c.Must(t, "CONFIG", "SET", "timeout", "77")
+	p.fill("dialog input", "88")
+	p.press("dialog button.primary")
+	p.click("Apply anyway") // the reply to compare is a map
+	oracle.Eventually(t, "the new timeout", func() bool {
+		return strings.Contains(c.Must(t, "CONFIG", "GET", "timeout").String(), "88")
+	})
+}
+
 // Saving a value that another client has changed shows the current value and lets the user decide.
 func TestConcurrentChange(t *testing.T) {
 	t.Parallel()

@@ -65,6 +65,7 @@ func TestDeployments(t *testing.T) {
 	type tests = []func(*testing.T)
 	basic := tests{
 		TestValues, TestKeys, TestFormatJSON, TestBulkDelete, TestConcurrentChange, TestEscapes, TestGroupsRefresh,
+		TestChangeBehindDialog,
 		TestStreamEntryAsEntered, TestValuesRefresh, TestMessages, TestLargestTenant, TestSelectionFollowsUser,
 		TestLiteralSearch, TestTextInFull, TestPendingContent,
 	}

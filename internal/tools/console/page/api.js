@@ -260,6 +260,8 @@ export const importFile = (file, replace, { db, signal }) =>
 		return (await request('import?' + query, file, signal)).json();
 	});
 
+const scalars = (reply) => (reply instanceof Map || Array.isArray(reply) ? [...reply].flatMap(scalars) : [reply]);
+
 // runIf runs commands if each read command in seen, [[command, reply], ...], still has the same reply. It returns
 // {replies} on success, {now} with the current outcomes on a conflict, or {unsure} with the reason why it cannot check.
 export async function runIf(commands, { key, seen }, { db, node, keep, signal, consent }) {
@@ -267,7 +269,7 @@ export async function runIf(commands, { key, seen }, { db, node, keep, signal, c
 		value instanceof Truncated ? { cut: [value.prefix, value.length] } : encodeArgs([value])[0];
 	const checks = seen.map(([command, reply]) => ({
 		command: encodeArgs(command),
-		reply: [reply].flat(Infinity).map((value) => (value === null ? null : encode(value))),
+		reply: scalars(reply).map((value) => (value === null ? null : encode(value))),
 	}));
 	const body = { db, node, keep, commands: commands.map(encodeArgs), if: { key, seen: checks } };
 	const { replies, now, unsure } = await send('command', body, signal, consent);

@@ -7,6 +7,7 @@ import { dialog, h } from './ui.js';
 import { valueCell } from './views/values/viewer.js';
 
 export const keyIsGone = 'The key was deleted or has a new type, so nothing was changed.';
+const overwritesMore = 'Overwrite also replaces any further change. It is now:';
 
 // lastScalar returns the last string or number in replies, or null if the value no longer exists.
 const lastScalar = (now) => now.flat(Infinity).at(-1);
@@ -19,9 +20,8 @@ export function checkEffect(replies, refusal) {
 	}
 }
 
-// checkedWrite runs commands if each read command in seen, [[command, reply], ...], still has the same reply. The
-// replies must not contain maps. On a conflict, a dialog shows describe(current replies) and lets the user decide.
-// refusal is as for checkEffect.
+// checkedWrite runs commands if each read command in seen, [[command, reply], ...], still has the same reply. On a
+// conflict, a dialog shows describe(current replies) and lets the user decide. refusal is as for checkEffect.
 //
 // If the commands write a key, it must still have the given type, which is 'none' for a new one. That cannot be
 // overruled, and neither can the deletion of the value, for which describe returns null.
@@ -45,10 +45,18 @@ export async function checkedWrite(ctx, { key, type, seen = [], describe = lastS
 		return value;
 	};
 	let { replies, now, unsure } = await runIf(commands, { key, seen: checks }, ctx);
+	if (now) {
+		const answer = await ask('The value has changed', 'Another client has changed it. It is now:', currentValue(now));
+		if (answer !== 'done') {
+			return answer;
+		}
+		const shown = checks.map(([command], i) => [command, replyOf(now[i])]);
+		({ replies, now, unsure } = await runIf(commands, { key, seen: shown }, ctx));
+	}
 	if (!replies) {
 		const answer = await (unsure
 			? ask('Cannot check for concurrent changes', 'The server rejected the check:', unsure)
-			: ask('The value has changed', 'Another client has changed it. It is now:', currentValue(now)));
+			: ask('The value keeps changing', overwritesMore, currentValue(now), 'Overwrite'));
 		if (answer !== 'done') {
 			return answer;
 		}
@@ -60,11 +68,11 @@ export async function checkedWrite(ctx, { key, type, seen = [], describe = lastS
 	return 'done';
 }
 
-async function ask(title, text, value) {
+async function ask(title, text, value, action = 'Apply anyway') {
 	const content = [
 		h('p', text),
 		h('pre', { tabindex: 0 }, valueCell(typeof value === 'object' ? value : String(value))),
 	];
-	const answer = await dialog(title, content, { action: 'Apply anyway', danger: true, other: 'Show current value' });
+	const answer = await dialog(title, content, { action, danger: true, other: 'Show current value' });
 	return answer === 'other' ? 'reload' : answer ? 'done' : '';
 }
