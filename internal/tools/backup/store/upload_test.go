@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"vermilion/internal/testutil/s3test"
 )
@@ -116,13 +117,23 @@ func TestAddressingStyle(t *testing.T) {
 	wantError(t, err, "expected auto, path or virtual")
 }
 
+// With a key and a region, signing a URL makes no request.
 func TestDualStackOnlyOnRequest(t *testing.T) {
-	t.Setenv("AWS_USE_DUALSTACK_ENDPOINT", "")
-	if wantsDualStack("s3.eu-west-1.example") || !wantsDualStack("s3.dualstack.eu-west-1.example") {
-		t.Error("the host is not used as given")
-	}
-	t.Setenv("AWS_USE_DUALSTACK_ENDPOINT", "true")
-	if !wantsDualStack("s3.eu-west-1.example") {
-		t.Error("the variable has no effect")
+	const plain, dualStack = "s3.eu-west-1.amazonaws.com", "s3.dualstack.eu-west-1.amazonaws.com"
+	t.Setenv("AWS_ACCESS_KEY_ID", "id")
+	t.Setenv("AWS_SECRET_ACCESS_KEY", "secret")
+	t.Setenv("AWS_REGION", "eu-west-1")
+	for _, c := range []struct{ given, variable, want string }{
+		{plain, "", plain}, {dualStack, "", dualStack}, {plain, "true", dualStack},
+	} {
+		t.Setenv("AWS_ENDPOINT_URL_S3", "https://"+c.given)
+		t.Setenv("AWS_USE_DUALSTACK_ENDPOINT", c.variable)
+		s, err := openS3("backups")
+		must(t, err)
+		signed, err := s.(*s3).core.PresignedGetObject(t.Context(), "backups", "a", time.Minute, nil)
+		must(t, err)
+		if signed.Host != "backups."+c.want {
+			t.Errorf("%s with the variable %q: requests go to %s", c.given, c.variable, signed.Host)
+		}
 	}
 }
