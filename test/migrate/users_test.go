@@ -66,3 +66,17 @@ func TestUsersOfEveryMaster(t *testing.T) {
 		oracle.Want(t, target[0].Client(t), "default first second", "ACL", "USERS")
 	})
 }
+
+// Taking either definition could bring back a revoked password.
+func TestUserThatMastersDefineDifferently(t *testing.T) {
+	t.Parallel()
+	tooltest.Simulate(t, func(t *testing.T) {
+		masters, target := cluster(t, tooltest.Ours(t), 2), serve(t, tooltest.Ours(t))
+		masters[0].Client(t).Must(t, "ACL", "SETUSER", "app", "on", ">new")
+		masters[1].Client(t).Must(t, "ACL", "SETUSER", "app", "on", ">old")
+		run := start(t, "--users", "--once", masters.address(), target.address())
+		run.awaitExit(1)
+		run.awaitOutput(`the user "app" cannot be copied: the masters of the source define it differently`)
+		oracle.Want(t, target[0].Client(t), "default", "ACL", "USERS")
+	})
+}

@@ -10,13 +10,16 @@ import (
 )
 
 // accounts holds the ACL users and roles of a server: the words that follow each name in ACL LIST.
-type accounts struct{ users, roles map[string][]string }
+type accounts struct {
+	users, roles map[string][]string
+	disputed     map[string]bool // the users and roles that the masters define differently, as "user NAME" or "role NAME"
+}
 
 const defaultUser = "default"
 
 // accounts returns the users and roles of all masters. Each node of a Redis Cluster has its own.
 func (c *client) accounts() (accounts, error) {
-	all := accounts{map[string][]string{}, map[string][]string{}}
+	all := accounts{map[string][]string{}, map[string][]string{}, map[string]bool{}}
 	for _, host := range c.masters() {
 		list, err := c.runOn(host, 0, "ACL", "LIST")
 		if err != nil {
@@ -26,13 +29,39 @@ func (c *client) accounts() (accounts, error) {
 			switch words := strings.Split(line.Str, " "); {
 			case len(words) < 2:
 			case words[0] == "user":
-				all.users[words[1]] = words[2:]
+				all.add(all.users, words)
 			case words[0] == "role":
-				all.roles[words[1]] = words[2:]
+				all.add(all.roles, words)
 			}
 		}
 	}
 	return all, nil
+}
+
+// add puts a line of ACL LIST into a.users or a.roles.
+func (a accounts) add(to map[string][]string, words []string) {
+	name, rules := words[1], words[2:]
+	if earlier, exists := to[name]; exists && !slices.Equal(earlier, rules) {
+		a.disputed[words[0]+" "+name] = true
+	}
+	to[name] = rules
+}
+
+// checkUndisputed returns an error if the masters disagree about a user or one of its roles. Any choice could bring
+// back a revoked password or right.
+func (a accounts) checkUndisputed(user string) error {
+	isDisputed := a.disputed["user "+user]
+	for _, rule := range a.users[user] {
+		if names, ok := strings.CutPrefix(rule, "role="); ok {
+			for name := range strings.SplitSeq(names, ",") {
+				isDisputed = isDisputed || a.disputed["role "+name]
+			}
+		}
+	}
+	if isDisputed {
+		return errors.New("the masters of the source define it differently; give it the same rules on each")
+	}
+	return nil
 }
 
 // loginOf returns what decides whether a user can log in.
@@ -94,7 +123,7 @@ func (m *migration) planUsers(to *client) (plan userPlan, err error) {
 	if err := to.checkRules(nil); err != nil {
 		return plan, fmt.Errorf("--users: target: ACL SETUSER: %w", err)
 	}
-	plan = userPlan{accounts{map[string][]string{}, nil}, map[string]error{}}
+	plan = userPlan{accounts{users: map[string][]string{}}, map[string]error{}}
 	if to.vermilion {
 		plan.roles = want.roles
 	}
@@ -110,7 +139,9 @@ func (m *migration) planUsers(to *client) (plan userPlan, err error) {
 			}
 			continue
 		}
-		if rules, rejection := to.adaptRules(rules, want.roles, lacking); rejection != nil {
+		if rejection := want.checkUndisputed(name); rejection != nil {
+			plan.rejected[name] = rejection
+		} else if rules, rejection := to.adaptRules(rules, want.roles, lacking); rejection != nil {
 			plan.rejected[name] = rejection
 		} else {
 			plan.users[name] = rules
