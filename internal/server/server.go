@@ -2,6 +2,7 @@ package server
 
 import (
 	"path/filepath"
+	"runtime"
 	"runtime/debug"
 	"sync"
 	"sync/atomic"
@@ -154,7 +155,9 @@ func (srv *Server) Start() error {
 		return err
 	}
 	if !srv.Embedded && srv.Counters.StartMemory == 0 { // a test may have set it, to leave out its own heap
-		srv.Counters.StartMemory = arena.ReadGoHeap().Spans
+		// The sample counts against maxmemory for good, so garbage in it would take a random share of a small cache.
+		runtime.GC()
+		srv.Counters.StartMemory = arena.ReadGoHeap().Objects
 	}
 	if srv.tier != nil {
 		if err := srv.tier.Open(); err != nil {
