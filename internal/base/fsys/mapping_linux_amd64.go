@@ -103,10 +103,7 @@ func copyBytes(dst, src *byte, n int) (left int)
 // busHandler returns the address of the signal handler.
 func busHandler() uintptr
 
-// The runtime allows other packages to call these two functions through linkname.
-
+// entersyscall is like entersyscallblock, for a call that is expected to return at once.
+//
 //go:linkname entersyscall runtime.entersyscall
 func entersyscall()
-
-//go:linkname exitsyscall runtime.exitsyscall
-func exitsyscall()

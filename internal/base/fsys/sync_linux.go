@@ -1,8 +1,9 @@
 package fsys
 
 import (
-	"errors"
 	"os"
+	"syscall"
+	_ "unsafe" // for linkname
 
 	"golang.org/x/sys/unix"
 )
@@ -10,15 +11,35 @@ import (
 // syncData uses fdatasync, which syncs the contents and the size but not the timestamps.
 func syncData(f *os.File) error {
 	for {
-		err := unix.Fdatasync(int(f.Fd()))
-		if err == nil {
+		switch errno := fdatasync(f.Fd()); errno {
+		case 0:
 			return nil
-		}
-		if !errors.Is(err, unix.EINTR) {
-			return &os.PathError{Op: "fdatasync", Path: f.Name(), Err: err}
+		case unix.EINTR:
+		default:
+			return &os.PathError{Op: "fdatasync", Path: f.Name(), Err: errno}
 		}
 	}
 }
+
+// fdatasync tells the scheduler that the call will block. During an ordinary call, the goroutine keeps its P, and the
+// runtime's sysmon thread polls it every 20 us, which costs more CPU time than the sync.
+//
+//go:nosplit
+//go:norace
+func fdatasync(fd uintptr) syscall.Errno {
+	entersyscallblock()
+	_, _, errno := syscall.RawSyscall6(unix.SYS_FDATASYNC, fd, 0, 0, 0, 0, 0)
+	exitsyscall()
+	return errno
+}
+
+// The runtime allows other packages to call these functions through linkname.
+
+//go:linkname entersyscallblock runtime.entersyscallblock
+func entersyscallblock()
+
+//go:linkname exitsyscall runtime.exitsyscall
+func exitsyscall()
 
 // DropCache takes the synced pages of a growing file out of the page cache, if it can. The next writes then reuse that
 // memory, which is cheaper than fresh pages. It is for a file that is rarely read.
