@@ -198,16 +198,21 @@ func (p *Persistence) FileInfo() rdb.Info {
 }
 
 // SaveNow writes the dataset to the configured RDB file and logs any error. w must hold the gate exclusively.
-func (p *Persistence) SaveNow(w *keyspace.Worker) error {
+func (p *Persistence) SaveNow(w *keyspace.Worker) error { return p.saveNow(w, false) }
+
+// SaveAtExit is like SaveNow, but leaves the file in the page cache for the next start.
+func (p *Persistence) SaveAtExit(w *keyspace.Worker) error { return p.saveNow(w, true) }
+
+func (p *Persistence) saveNow(w *keyspace.Worker, isReadSoon bool) error {
 	w.Commit()
 	if awaitCommit := p.changes.CommitWaiter(); !awaitCommit() {
 		p.log.Warningf("Not saving the DB: %v", errUncommitted)
 		return errUncommitted
 	}
 	hadJournal := p.journal.writer.Load() != nil || p.journalIsClosing()
-	point, err := p.writeRDB(w)
+	point, err := p.writeRDB(w, isReadSoon)
 	if p.freeJournal(err, hadJournal) {
-		point, err = p.writeRDB(w)
+		point, err = p.writeRDB(w, isReadSoon)
 	}
 	if err != nil {
 		p.log.Warningf("%v", err)
@@ -219,12 +224,13 @@ func (p *Persistence) SaveNow(w *keyspace.Worker) error {
 }
 
 // writeRDB is one attempt of SaveNow.
-func (p *Persistence) writeRDB(w *keyspace.Worker) (*savePoint, error) {
+func (p *Persistence) writeRDB(w *keyspace.Worker, isReadSoon bool) (*savePoint, error) {
 	point := p.markSave(w)
 	file, err := p.createRDB(p.cfg.Dir(), tempRDB(), p.cfg.RdbSaveIncrementalFsync)
 	if err != nil {
 		return nil, err
 	}
+	file.isReadSoon = isReadSoon
 	saver := snapshot.NewSaver(p.space, w, p.cfg, p.FileInfo(), snapshot.Options(p.cfg, p.cfg.RdbVersion))
 	pace := pacer{enabled: p.cfg.RdbKeySaveDelay != 0}
 	setting := func() int { return p.cfg.RdbKeySaveDelay }
