@@ -93,14 +93,17 @@ func (db *DB) lockNextNonEmpty(w *Worker, i int) int {
 		w.mustCoverDB(db)
 	}
 	stripes := len(db.s.stripes)
-	for stripe := i & (stripes - 1); stripe < stripes; stripe++ {
+	// The first stripe is locked even if it is empty, which makes the reply wait for the deletions that it reveals.
+	for stripe := i & (stripes - 1); stripe < stripes; stripe = i {
 		w.LockStripe(stripe)
 		i = db.nextNonEmpty(i, keyTable)
 		if i < len(db.partitions) {
 			return i
 		}
 		w.Unlock()
-		i = stripe + 1
+		for i = stripe + 1; i < stripes && db.counts[i].published.Load() == 0; {
+			i++
+		}
 	}
 	return len(db.partitions)
 }

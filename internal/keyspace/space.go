@@ -58,7 +58,6 @@ type Space struct {
 	publishedWorkers atomic.Pointer[[]*Worker] // a copy of workers that can be read without gateMu
 	changeOffsets    *changeOffsets            // nil unless dependencies are tracked
 	gateHolder       *Worker                   // the worker that holds the gate exclusively, or nil
-	gateClosures     atomic.Int64
 
 	clockOffset    atomic.Int64 // in ns; see Now
 	expiry         ExpiryMode
@@ -77,9 +76,7 @@ type Space struct {
 	// the number of FrozenValues that have not been released
 	frozenValues  atomic.Int32
 	lazy          lazyFreer
-	retired       atomic.Int64 // see RetiredMemory
-	dirty         atomic.Int64 // bytes in all arenas that are free but still resident
-	compaction    compaction   // used only by the goroutine that calls Compact
+	compaction    compaction // used only by the goroutine that calls Compact
 	compression   Compression
 	tier          *Tier         // may be nil
 	log           *valuelog.Log // has the cold values; nil without a tier
@@ -119,6 +116,12 @@ type Space struct {
 	Flushes int64 // number of flushes of one or all databases; written with the gate held exclusively
 
 	scheduler simtime.Scheduler // nil except in a simulated server
+
+	_            [64]byte     // commands read the fields above, and any worker writes those below
+	retired      atomic.Int64 // see RetiredMemory
+	dirty        atomic.Int64 // bytes in all arenas that are free but still resident
+	gateClosures atomic.Int64
+	_            [64]byte
 }
 
 // Stripe is a lock together with the arena and the other state that it protects.

@@ -59,6 +59,7 @@ type Log struct {
 	maxBuffer int
 	acked     atomic.Int64 // see Acked
 	failing   atomic.Bool  // writeErr or syncErr is set
+	_         [64]byte     // every turn of a loop reads the fields above, and every Append writes those below
 
 	mu        sync.Mutex
 	workReady sync.Cond // signaled when the writer goroutine may have work

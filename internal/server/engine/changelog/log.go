@@ -27,34 +27,17 @@ import (
 // Unless noted otherwise, reading a field requires holding the gate, and writing one requires holding it exclusively.
 type Log struct {
 	space *keyspace.Space
-	// serializes the commits of different workers; while it is held, only the sinks' own locks are acquired
-	mu       sync.Mutex
-	sinks    []*Sink             // the attached sinks
-	filtered []byte              // scratch buffer for filtered units; guarded by mu
-	borrowed []keyspace.Borrowed // the long arguments of these units; guarded by mu
-	pieces   [][]byte            // scratch buffer for appendTo; guarded by mu
-	messages []placedMessage     // what filter has taken out of these units; guarded by mu
-	records  []Record            // scratch buffer for the Committer; guarded by mu
+	sinks []*Sink // the attached sinks
 
-	receipts   []byte // of the write buffer that is being committed; guarded by mu
-	mayPublish bool   // that buffer may have a Message; guarded by mu
-
-	journal       journalState
 	journalWriter atomic.Pointer[journal.Writer]
 
 	tap          Tap   // see SetTap
 	earlierFiles int64 // see DurableEnd
 
-	File     Sink // the append-only file
-	Journal  Sink // the journal
-	Replicas Sink // the replicas, through Stream
-
 	resumable atomic.Bool // see SetResumable
 
-	lastWrite    atomic.Int64 // see replication.Lineage
-	lastAddition atomic.Int64 // see LastAddition
-	gap          atomic.Int64 // see replication.Lineage
-	ownsGap      atomic.Bool  // gap was chosen on the current timeline, and not inherited
+	gap     atomic.Int64 // see replication.Lineage
+	ownsGap atomic.Bool  // gap was chosen on the current timeline, and not inherited
 
 	// Committer is nil if every write is committed at once. It must be set before the server starts.
 	Committer Committer
@@ -79,6 +62,26 @@ type Log struct {
 	// consists of the bytes received from the master, which are passed to AppendStream unchanged.
 	IsMaster    bool
 	Replicating bool // IsMaster is true and a backlog exists, so writes are appended to Stream
+
+	_ [64]byte // every write reads the fields above, and every commit writes those below
+	// serializes the commits of different workers; while it is held, only the sinks' own locks are acquired
+	mu       sync.Mutex
+	filtered []byte              // scratch buffer for filtered units; guarded by mu
+	borrowed []keyspace.Borrowed // the long arguments of these units; guarded by mu
+	pieces   [][]byte            // scratch buffer for appendTo; guarded by mu
+	messages []placedMessage     // what filter has taken out of these units; guarded by mu
+	records  []Record            // scratch buffer for the Committer; guarded by mu
+
+	receipts   []byte // of the write buffer that is being committed; guarded by mu
+	mayPublish bool   // that buffer may have a Message; guarded by mu
+
+	journal      journalState
+	lastWrite    atomic.Int64 // see replication.Lineage
+	lastAddition atomic.Int64 // see LastAddition
+
+	File     Sink // the append-only file
+	Journal  Sink // the journal
+	Replicas Sink // the replicas, through Stream
 }
 
 // Sink is a destination of the change log, together with its current offset.
@@ -86,8 +89,12 @@ type Sink struct {
 	// Accepts reports whether the sink should receive a RESP-encoded command that was logged for the given target.
 	// The command lacks its long arguments.
 	Accepts func(target keyspace.LogTarget, command []byte) bool
-	DB      int          // the sink's selected database, or -1; guarded by Log.mu
-	End     atomic.Int64 // offset of the end of the last unit
+	DB      int // the sink's selected database, or -1; guarded by Log.mu
+
+	// All loops read the End of some sinks, and must not share a cache line with the commits to the others.
+	_   [64]byte
+	End atomic.Int64 // offset of the end of the last unit
+	_   [64]byte
 
 	dst       appender
 	inUnit    bool        // it has received a piece of a unit, but not the last one; guarded by Log.mu
