@@ -465,7 +465,7 @@ type Config struct {
 
 	includedSecrets []Pair // the secrets, and the names of their files, whose last line is in an included file
 
-	params []*Param          // all parameter declarations, in the order of table_*.go; each points to a field above
-	byName map[string]*entry // the parameters by lower-case name and alias
-	hooks  []*hook           // see OnChange
+	params []*Param           // all parameter declarations, in the order of table_*.go; each points to a field above
+	byName map[string]*entry  // the parameters by lower-case name and alias
+	hooks  map[string][]*hook // by parameter; see OnChange
 }

@@ -1,8 +1,6 @@
 package config
 
 import (
-	"slices"
-
 	"vermilion/internal/base/budget"
 	"vermilion/internal/memory"
 )
@@ -39,10 +37,8 @@ func (c *Config) EvictionPolicy() EvictionPolicy {
 // change of maxmemory. No other goroutine may read the Config during the call.
 func (c *Config) SetCapacity(bytes int64, near bool) {
 	c.capacity, c.nearCapacity = bytes, near
-	for _, h := range c.hooks {
-		if slices.Contains(h.names, "maxmemory") {
-			_ = h.apply() // none of them refuses a limit
-		}
+	for _, h := range c.hooks["maxmemory"] {
+		_ = h.apply() // none of them refuses a limit
 	}
 }
 

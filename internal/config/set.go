@@ -17,22 +17,23 @@ type SetOptions struct {
 	Local   bool // the client is on this host
 }
 
-// A hook is a function that runs when any of the named parameters changes.
-type hook struct {
-	apply func() error
-	names []string
-}
+// A hook is a function that runs when any of some parameters changes.
+type hook struct{ apply func() error }
 
 // OnChange registers fn to be called when Set changes any of the named parameters. fn is called once per Set, after all
 // new values are stored. If fn returns an error, Set restores the old values, calls fn again so that it can reapply
 // them, and includes the error text in the CONFIG SET reply.
 func (c *Config) OnChange(fn func() error, names ...string) {
+	if c.hooks == nil {
+		c.hooks = map[string][]*hook{}
+	}
+	h := &hook{fn}
 	for _, n := range names {
 		if e := c.lookup(n); e == nil || e.name != e.Name {
 			panic("BUG: hook for unknown parameter " + n)
 		}
+		c.hooks[n] = append(c.hooks[n], h)
 	}
-	c.hooks = append(c.hooks, &hook{fn, names})
 }
 
 // Set implements CONFIG SET. It applies either all pairs or none. The error text is the reply without the leading '-'.
@@ -57,9 +58,8 @@ func (c *Config) Set(pairs []Pair, o SetOptions) error {
 			c.restore(entries[:i+1], undo)
 			return setError(e.name, fmt.Errorf("%w%s", err, textfile.Hint(pairs[i].Value)))
 		}
-		for _, h := range c.hooks {
-			alreadyQueued := slices.ContainsFunc(hooks, func(a applied) bool { return a.hook == h })
-			if changed && !alreadyQueued && slices.Contains(h.names, e.Name) {
+		for _, h := range c.hooks[e.Name] {
+			if changed && !slices.ContainsFunc(hooks, func(a applied) bool { return a.hook == h }) {
 				hooks = append(hooks, applied{h, e.name})
 			}
 		}
