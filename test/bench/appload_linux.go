@@ -45,6 +45,10 @@ func compareApps(t *table, rounds int, servers []*server, workloads []app, n int
 	for _, a := range workloads {
 		name := fmt.Sprintf("%s, %d workers", a.name, a.workers)
 		err := compareOne(t, rounds, servers, name, func(srv *server) (float64, error) {
+			// With save rules, FLUSHALL saves, which would outweigh a short round.
+			if _, err := srv.cpuUntilIdle(srv.resetForApp); err != nil {
+				return 0, err
+			}
 			return srv.withSnapshots(n, func() (float64, error) { return a.drive(srv, n) })
 		})
 		if err != nil {
@@ -54,16 +58,22 @@ func compareApps(t *table, rounds int, servers []*server, workloads []app, n int
 	return nil
 }
 
-// drive runs n operations, divided among the workers, and returns the CPU time of one in microseconds.
-func (a *app) drive(srv *server, n int) (float64, error) {
-	if _, err := srv.do("FLUSHALL"); err != nil {
-		return 0, err
+// resetForApp removes all keys, and loads appScripts.
+func (s *server) resetForApp() error {
+	if _, err := s.do("FLUSHALL"); err != nil {
+		return err
 	}
 	for _, script := range appScripts {
-		if _, err := srv.do("SCRIPT", "LOAD", script); err != nil {
-			return 0, err
+		if _, err := s.do("SCRIPT", "LOAD", script); err != nil {
+			return err
 		}
 	}
+	return nil
+}
+
+// drive runs n operations, divided among the workers, and returns the CPU time of one in microseconds. It needs
+// resetForApp first.
+func (a *app) drive(srv *server, n int) (float64, error) {
 	workers := make([]*appWorker, a.workers)
 	for i := range workers {
 		workers[i] = &appWorker{srv: srv, number: i, conns: map[string]*oracle.Client{}}

@@ -44,6 +44,9 @@ func TestApps(t *testing.T) {
 	}
 	defer stopAll(srv)
 	for _, a := range apps {
+		if err := srv.resetForApp(); err != nil {
+			t.Fatal(err)
+		}
 		if _, err := a.drive(srv, 100); err != nil {
 			t.Errorf("%s: %v", a.name, err)
 		}
@@ -62,6 +65,9 @@ func TestTLSApps(t *testing.T) {
 	}
 	defer stopAll(srv)
 	for _, a := range tlsApps {
+		if err := srv.resetForApp(); err != nil {
+			t.Fatal(err)
+		}
 		if _, err := a.drive(srv, 100); err != nil {
 			t.Errorf("%s: %v", a.name, err)
 		}
