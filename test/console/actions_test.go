@@ -87,6 +87,8 @@ func (p *page) writeOnce(s connector, command, steps string) {
 	var at point
 	for step := range strings.SplitSeq(steps, " > ") {
 		p.awaitNone("loading")
+		// An action may read before it opens its dialog, and the page may have a button with the same label.
+		p.await(`document.querySelector('dialog[open]') || !document.querySelector('[aria-disabled]')`, "")
 		switch selector, text, isField := strings.Cut(step, " = "); {
 		case strings.Contains(selector, "select"):
 			p.choose(selector, text)
