@@ -3,9 +3,11 @@ package durable
 import (
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
+	"vermilion/internal/testutil/faulty"
 	"vermilion/test/grouptest"
 	"vermilion/test/grouptest/simulated"
 	"vermilion/test/oracle"
@@ -131,6 +133,30 @@ func TestFullDisks(t *testing.T) {
 		}
 		wantValue(t, g, "k", "acknowledged")
 		g.AwaitSameDigest(t)
+	})
+}
+
+// A follower stores a lone message by itself. One whose disk is slower than the writes must still let them share syncs.
+func TestSlowFollowerSharesSyncs(t *testing.T) {
+	withGroup(t, grouptest.Options{}, func(t *testing.T, g *grouptest.Group) {
+		leader := g.AwaitHealthy(t)
+		c := leader.Client(t)
+		var syncs atomic.Int64
+		simulated.Host(g.Others(leader)[0]).OnDisk(func(op faulty.Op, _ string) error {
+			if op == faulty.Sync {
+				syncs.Add(1)
+				time.Sleep(30 * time.Millisecond)
+			}
+			return nil
+		})
+		const writes = 100
+		for range writes {
+			c.Must(t, "INCR", "n")
+		}
+		g.AwaitSameDigest(t)
+		if n := syncs.Load(); n > writes/2 {
+			t.Errorf("the follower has needed %d syncs for %d writes", n, writes)
+		}
 	})
 }
 

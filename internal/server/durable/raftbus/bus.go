@@ -25,8 +25,9 @@ type Host interface {
 	ID() uint64
 	// Status returns a recent status of the node. It does not block.
 	Status() *raftgroup.Status
-	// Receive handles a message from another node. An error closes the connection.
-	Receive(m raftgroup.Message) error
+	// Receive handles a message from another node. An error closes the connection. It may wait for the disk only if
+	// mayBlock is set.
+	Receive(m raftgroup.Message, mayBlock bool) error
 	// Disconnected reports the end of a connection, after the last of the messages that the node with an ID has sent
 	// on it. It is not called for a connection without messages.
 	Disconnected(id uint64)

@@ -42,7 +42,7 @@ func (n *testNode) Disconnected(id uint64)       { n.lost <- id }
 func (n *testNode) Passwords() ([]string, error) { return []string{*n.password.Load()}, nil }
 func (n *testNode) Protects(netip.Addr) bool     { return false }
 
-func (n *testNode) Receive(m raftgroup.Message) error {
+func (n *testNode) Receive(m raftgroup.Message, _ bool) error {
 	n.received <- m
 	return nil
 }

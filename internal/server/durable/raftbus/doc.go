@@ -20,7 +20,8 @@
 // Waking a thread costs more than a small message. The goroutine that makes Raft send one also writes it, unless
 // earlier messages are waiting or the socket is full (sender.go). The bus uses raw system calls, which do not wake the
 // runtime's monitor thread. Heartbeats share the timer of the ticks, and slower jobs share their moments (base/beat).
-// The sync of the log stays an ordinary call on its own goroutine, because a disk can hang.
+// The goroutine that reads a lone message with entries also stores and acknowledges them (mayBlockFor). The sync of the
+// log stays an ordinary call, because a disk can hang.
 //
 // Nodes test their health with trial connections, because old ones can outlive the ability to make new ones.
 package raftbus

@@ -129,6 +129,16 @@ func (c *Conn) ReadMessage() (raftgroup.Message, error) {
 	return m, err
 }
 
+// minIdleTime is longer than it takes to read a small message that has arrived already.
+const minIdleTime = 30 * time.Microsecond
+
+// mayBlockFor reports whether the reader of a connection should store the entries of a message itself, which saves
+// waking a thread. It has spent the given time on reading the message. If that was waiting already, others probably
+// are too, and should share one sync. Heartbeats and votes are not delayed, because entries have their own connection.
+func mayBlockFor(m raftgroup.Message, reading time.Duration) bool {
+	return m.Raft.GetType() == pb.MsgApp && isSmall(m) && reading >= minIdleTime
+}
+
 // receiveMessages is the Handler for Messages. It returns a byte now and then as a sign of life.
 func (b *Bus) receiveMessages(c *Conn) error {
 	if err := c.Accept(); err != nil {
@@ -141,13 +151,14 @@ func (b *Bus) receiveMessages(c *Conn) error {
 		}
 	}()
 	for lastSign := time.Now(); ; {
+		began := time.Now()
 		m, err := c.ReadMessage()
 		if err != nil {
 			return err
 		}
 		if m != keepAlive {
 			sender = m.From
-			if err := b.host.Receive(m); err != nil {
+			if err := b.host.Receive(m, mayBlockFor(m, time.Since(began))); err != nil {
 				b.log.Warningf("Invalid Raft message from %s: %v", c.wire.RemoteAddr(), err)
 				return err
 			}

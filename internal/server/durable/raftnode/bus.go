@@ -50,8 +50,8 @@ func (g *Group) initBus() {
 func (h busHost) ID() uint64 { return h.member.Load().identity.ID }
 
 // Receive implements raftbus.Host.
-func (h busHost) Receive(m raftgroup.Message) error {
-	return h.member.Load().receive(func(n *raftgroup.Node) error { return n.Receive(m) })
+func (h busHost) Receive(m raftgroup.Message, mayBlock bool) error {
+	return h.member.Load().receive(mayBlock, func(n *raftgroup.Node) error { return n.Receive(m) })
 }
 
 // Disconnected implements raftbus.Host.

@@ -39,10 +39,13 @@ type member struct {
 
 	unconfirmed []raftgroup.Batch // the last batches of a tenure, until the next task; used only by runTasks
 
-	filesDeleted error // the last result of raftdir.Dir.CheckPresent; used only by writeLog
+	saving       simtime.Mutex // held while writing to wal; never acquired under mu
+	filesDeleted error         // the last result of raftdir.Dir.CheckPresent; guarded by saving
 
-	mu   simtime.Mutex
-	node *raftgroup.Node // nil before start
+	mu         simtime.Mutex
+	node       *raftgroup.Node // nil before start
+	takesWrite bool            // the holder of mu performs the node's next write itself
+	ownWrite   []wal.Update    // that write
 }
 
 // task is a raftgroup.Task, with the tenure that it begins, if any.
@@ -124,17 +127,28 @@ func (m *member) tryPropose() bool {
 }
 
 // receive is like do, for input from another node. The Raft library panics on some messages that no correct node sends.
-// Its state is then unknown, so the member restarts from its files.
-func (m *member) receive(f func(n *raftgroup.Node) error) (err error) {
+// Its state is then unknown, so the member restarts from its files. If mayBlock is set, receive also performs the
+// write that f starts.
+func (m *member) receive(mayBlock bool, f func(n *raftgroup.Node) error) (err error) {
+	var updates []wal.Update
 	m.do(func(n *raftgroup.Node) {
 		defer func() {
 			if cause := recover(); cause != nil {
 				err = fmt.Errorf("a message from another node contradicts the protocol: %v", cause)
 				m.stop(err)
 			}
+			updates, m.takesWrite, m.ownWrite = m.ownWrite, false, nil
+			if updates != nil {
+				m.goroutines.Add(1) // wait must not close the log during the write
+			}
 		}()
+		m.takesWrite = mayBlock
 		err = f(n)
 	})
+	if updates != nil {
+		defer m.goroutines.Done()
+		m.write(updates)
+	}
 	return err
 }
 
@@ -178,7 +192,7 @@ func (m *member) tickAndPropose() {
 	}
 }
 
-// writeLog performs the node's writes.
+// writeLog performs the node's writes, except for those that receive does.
 func (m *member) writeLog() {
 	// Each write deletes one obsolete segment. An idle node has to delete them too, with an empty write.
 	cleanup := time.NewTicker(time.Second)
@@ -188,19 +202,31 @@ func (m *member) writeLog() {
 		case <-m.ctx.Done():
 			return
 		case <-cleanup.C:
+			m.saving.Lock()
 			m.filesDeleted = m.group.dir.CheckPresent()
 			m.save(nil)
+			m.saving.Unlock()
 		case updates := <-m.writes:
-			if began := time.Now(); m.save(updates) {
-				m.group.timings.slowFsyncs.add(m.group.timings.fsync.stop(began), slowFsync)
-				m.do((*raftgroup.Node).Stored)
-			}
+			m.write(updates)
 		}
 	}
 }
 
+// write performs a write of the node.
+func (m *member) write(updates []wal.Update) {
+	m.saving.Lock()
+	began := time.Now()
+	isSaved := m.save(updates)
+	m.saving.Unlock()
+	if isSaved {
+		m.group.timings.slowFsyncs.add(m.group.timings.fsync.stop(began), slowFsync)
+		m.do((*raftgroup.Node).Stored)
+	}
+}
+
 // save writes to the log, and reports whether it did before the member was stopped. A write that fails, for example on
-// a full disk, is retried. The node acknowledges nothing meanwhile, and does not stay the leader.
+// a full disk, is retried. The node acknowledges nothing meanwhile, and does not stay the leader. The caller must
+// hold saving.
 func (m *member) save(updates []wal.Update) bool {
 	g := m.group
 	for {
@@ -268,7 +294,13 @@ func (m *member) SendSnapshot(address string, message raftgroup.Message, file ra
 }
 
 // Store implements raftgroup.Host.
-func (m *member) Store(updates []wal.Update) { m.writes <- updates }
+func (m *member) Store(updates []wal.Update) {
+	if m.takesWrite {
+		m.ownWrite = updates
+		return
+	}
+	m.writes <- updates
+}
 
 // RemoveSnapshot implements raftgroup.Host. A load or a transfer that has opened the file can still finish.
 func (m *member) RemoveSnapshot(name string) {

@@ -263,5 +263,5 @@ func (g *Group) receiveSnapshot(c *raftbus.Conn) error {
 		g.dir.RemoveSnapshot(file.Name)
 		return errors.New("the snapshot does not match its checksum")
 	}
-	return m.receive(func(n *raftgroup.Node) error { return n.ReceiveSnapshot(message, file) })
+	return m.receive(false, func(n *raftgroup.Node) error { return n.ReceiveSnapshot(message, file) })
 }
