@@ -14,30 +14,39 @@ type compressor struct {
 	input  int64 // the bytes that it has been given
 }
 
-// snappyBlockSize gives the smallest output. A larger block has more matches beyond LZF's window, which are wasted.
-const snappyBlockSize = 13 << 10
+const (
+	// snappyBlockSize gives the smallest output. A larger block has more matches beyond LZF's window, which are wasted.
+	snappyBlockSize = 10 << 10
+	// snappyOverlap is the end of a block with which the next one begins again, so that its start finds matches.
+	snappyOverlap = 1 << 10
+	// maxFastInput is the length above which the fastest matcher would make the output over a tenth larger than Redis's.
+	maxFastInput = 1536
+)
 
 // compress appends the compressed form of src to dst. ok is false if that would take maxSize bytes or more.
 func (c *compressor) compress(dst, src []byte, maxSize int) (_ []byte, ok bool) {
 	c.input += int64(len(src))
 	start := len(dst)
 	encode := s2.EncodeSnappy
-	if len(src) > lzfOffsetMax { // makes up for the matches that are too far back, or in another block
+	if len(src) > maxFastInput {
 		encode = s2.EncodeSnappyBetter
 	}
-	for block := range slices.Chunk(src, snappyBlockSize) {
+	for done := 0; done < len(src); {
+		from := max(0, done-snappyOverlap)
+		block := src[from:min(from+snappyBlockSize, len(src))]
 		c.snappy = encode(c.snappy, block)
 		dst = slices.Grow(dst, packedBound(len(block)))
-		dst = dst[:len(dst)+snappyToLZF(dst[len(dst):cap(dst)], c.snappy, block)]
+		dst = dst[:len(dst)+snappyToLZF(dst[len(dst):cap(dst)], c.snappy, block, done-from)]
 		if len(dst)-start >= maxSize {
 			return dst[:start], false
 		}
+		done = from + len(block)
 	}
 	return dst, true
 }
 
 // packedBound returns the room that compress needs for n bytes. LZF adds a byte to each run of literals.
-func packedBound(n int) int { return n + n/lzfLiteralsMax + n/snappyBlockSize + 1 + shortCopy }
+func packedBound(n int) int { return n + n/lzfLiteralsMax + n/(snappyBlockSize-snappyOverlap) + 1 + shortCopy }
 
 // The kinds of elements in a Snappy block. A block of up to 64 KiB needs no other.
 const (
@@ -46,10 +55,10 @@ const (
 	snappyCopy
 )
 
-// snappyToLZF writes src to dst as LZF, with the matches of its Snappy block, and returns the size.
-func snappyToLZF(dst, block, src []byte) (size int) {
+// snappyToLZF writes src[done:] to dst as LZF, with the matches in the Snappy block of src, and returns the size.
+func snappyToLZF(dst, block, src []byte, done int) (size int) {
 	_, i := binary.Uvarint(block)
-	done, at := 0, 0 // the positions in src up to which dst and block[:i] reach
+	at := 0 // the position in src up to which block[:i] reaches
 	for i < len(block) {
 		tag := int(block[i])
 		n, back := tag>>2+1, 0
@@ -73,12 +82,12 @@ func snappyToLZF(dst, block, src []byte) (size int) {
 				n, i = n+int(block[i]>>2)+1, i+3
 			}
 		}
-		if back <= lzfOffsetMax && n >= lzfMatchMin { // other matches become literals
-			size = putLiterals(dst, size, src[done:], at-done)
-			size = putMatch(dst, size, back, n)
-			done = at + n
+		start := max(at, done)
+		if at += n; back <= lzfOffsetMax && at-start >= lzfMatchMin { // other matches become literals
+			size = putLiterals(dst, size, src[done:], start-done)
+			size = putMatch(dst, size, back, at-start)
+			done = at
 		}
-		at += n
 	}
 	return putLiterals(dst, size, src[done:], len(src)-done)
 }

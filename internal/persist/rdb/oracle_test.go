@@ -408,8 +408,18 @@ func TestCompressionBesideOracle(t *testing.T) {
 		}
 		text = append(text, source...)
 	}
+	var log []byte
+	for rng := rand.New(rand.NewPCG(1, 2)); len(log) < 200_000; {
+		log = fmt.Appendf(log, "10.0.%d.%d GET /api/v1/items/%d 200 %d\n", rng.IntN(9), rng.IntN(255), rng.IntN(1e5),
+			rng.IntN(1000))
+	}
+	t.Run("source code", func(t *testing.T) { checkCompression(t, s, text) })
+	t.Run("access log", func(t *testing.T) { checkCompression(t, s, log) })
+}
+
+func checkCompression(t *testing.T, s *oracletest.Server, text []byte) {
 	w := NewWriter(nil, WriteOptions{Compress: true})
-	for _, size := range []int{300, 1000, 4000, 32_000, 200_000} {
+	for _, size := range []int{300, 1000, 2000, 4000, 8000, 32_000, 200_000} {
 		ours, theirs := 0, 0
 		for record := range slices.Chunk(text, size) {
 			w.Append(nil)
