@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"vermilion/internal/base/race"
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/persist/commands"
@@ -217,6 +218,9 @@ func TestLongValuesAreStreamed(t *testing.T) {
 		for _, mode := range saveModes {
 			limit := uint64(len(long) / 2)
 			if mode.compress {
+				if race.Enabled { // sync.Pool then drops the compressor's tables at random
+					continue
+				}
 				limit += 5 << 20 // the fixed buffers of the compressor
 			}
 			var before, after runtime.MemStats

@@ -43,7 +43,10 @@ func TestActiveLoops(t *testing.T) {
 	c.Await("clients on one loop", func() bool { return loopsInUse() == 1 })
 
 	c.Want("debug spread-clients 1", "OK")
-	c.AwaitField("event_loops_active", "1") // the load is too light for more
+	c.Await("one active loop under a light load", func() bool {
+		c.Want("ping", "PONG") // polling INFO would keep a loop busy under the race detector
+		return ts.Poll.Active() == 1
+	})
 }
 
 // Tests that ask for several loops rely on their clients being spread over them.
