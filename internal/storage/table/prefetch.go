@@ -2,7 +2,6 @@ package table
 
 import (
 	"math/bits"
-	"slices"
 	"sync/atomic"
 	"unsafe"
 
@@ -34,11 +33,13 @@ func PrefetchEntries(a *arena.Arena, refs []arena.Ref) {
 		return
 	}
 	var lines [MaxPrefetch]unsafe.Pointer
-	for part := range slices.Chunk(refs, MaxPrefetch) {
-		for i, r := range part {
+	for len(refs) != 0 { // slices.Chunk would move the callers' iterators to the heap
+		n := min(len(refs), MaxPrefetch)
+		for i, r := range refs[:n] {
 			lines[i] = a.Peek(r, 0)
 		}
-		prefetch.Lines(lines[:len(part)])
+		prefetch.Lines(lines[:n])
+		refs = refs[n:]
 	}
 }
 
