@@ -19,7 +19,7 @@ const (
 	snappyBlockSize = 10 << 10
 	// snappyOverlap is the end of a block with which the next one begins again, so that its start finds matches.
 	snappyOverlap = 1 << 10
-	// maxFastInput is the length above which the fastest matcher would make the output over a tenth larger than Redis's.
+	// maxFastInput is the length above which the fastest matcher's output can exceed Redis's by over a tenth.
 	maxFastInput = 1536
 )
 

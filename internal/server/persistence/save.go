@@ -107,7 +107,7 @@ func (p *Persistence) save(s *engine.Session, c *command.Ctx) {
 	}
 	p.CancelSave()
 	p.saves++
-	if p.SaveNow(c.W) != nil {
+	if p.SaveNow(c.W, false) != nil {
 		c.Writer.Error("ERR")
 		return
 	}
@@ -197,13 +197,9 @@ func (p *Persistence) FileInfo() rdb.Info {
 	return info
 }
 
-// SaveNow writes the dataset to the configured RDB file and logs any error. w must hold the gate exclusively.
-func (p *Persistence) SaveNow(w *keyspace.Worker) error { return p.saveNow(w, false) }
-
-// SaveAtExit is like SaveNow, but leaves the file in the page cache for the next start.
-func (p *Persistence) SaveAtExit(w *keyspace.Worker) error { return p.saveNow(w, true) }
-
-func (p *Persistence) saveNow(w *keyspace.Worker, isReadSoon bool) error {
+// SaveNow writes the dataset to the configured RDB file and logs any error. If isReadSoon is set, the file stays in the
+// page cache. w must hold the gate exclusively.
+func (p *Persistence) SaveNow(w *keyspace.Worker, isReadSoon bool) error {
 	w.Commit()
 	if awaitCommit := p.changes.CommitWaiter(); !awaitCommit() {
 		p.log.Warningf("Not saving the DB: %v", errUncommitted)

@@ -12,7 +12,7 @@ import (
 // accounts holds the ACL users and roles of a server: the words that follow each name in ACL LIST.
 type accounts struct {
 	users, roles map[string][]string
-	disputed     map[string]bool // the users and roles that the masters define differently, as "user NAME" or "role NAME"
+	disputed     map[string]bool // those that the masters define differently, as "user NAME" or "role NAME"
 }
 
 const defaultUser = "default"
