@@ -35,7 +35,8 @@ var wantedInfo = map[string]bool{}
 
 // wantedParameters lists the parameters whose defaults differ.
 var wantedParameters = map[string]bool{
-	"io-threads": true, // TestDiffIOThreads
+	"io-threads":               true, // TestDiffIOThreads
+	"repl-diskless-sync-delay": true, // TestFirstReplicaDoesNotWait
 }
 
 // INFO has the extra fields vermilion_version, because redis_version must name the compatible Redis release,
