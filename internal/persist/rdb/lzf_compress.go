@@ -46,7 +46,9 @@ func (c *compressor) compress(dst, src []byte, maxSize int) (_ []byte, ok bool) 
 }
 
 // packedBound returns the room that compress needs for n bytes. LZF adds a byte to each run of literals.
-func packedBound(n int) int { return n + n/lzfLiteralsMax + n/(snappyBlockSize-snappyOverlap) + 1 + shortCopy }
+func packedBound(n int) int {
+	return n + n/lzfLiteralsMax + n/(snappyBlockSize-snappyOverlap) + 1 + shortCopy
+}
 
 // The kinds of elements in a Snappy block. A block of up to 64 KiB needs no other.
 const (
