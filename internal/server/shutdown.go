@@ -288,7 +288,7 @@ func (srv *Server) persistBeforeExit(w *keyspace.Worker, f config.ShutdownFlags)
 	srv.Log.Noticef("Saving the final RDB snapshot before exiting.")
 	srv.Process.NotifySupervisor("STATUS=Saving the final RDB snapshot")
 	optional := srv.group != nil && f&config.ShutdownSave == 0 // a Raft node restarts from its log, not from this file
-	if srv.persist.SaveNow(w, true) == nil || optional {
+	if srv.persist.SaveNow(w) == nil || optional {
 		return true
 	}
 	if f&config.ShutdownForce != 0 {

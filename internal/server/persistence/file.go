@@ -33,7 +33,6 @@ type File struct {
 	f               fsys.File
 	syncing         *fsys.SyncingWriter // writes to f if incrementalSync is set
 	incrementalSync bool                // rdb-save-incremental-fsync
-	isReadSoon      bool                // so it should stay in the page cache
 	base            bool                // the file is a new AOF base, not the RDB file
 	onError         func(error)         // is told of failed writes; may be nil
 }
@@ -43,7 +42,6 @@ func (p *Persistence) CreateRDB(dir, tempName string, incrementalSync bool) (*Fi
 	r, err := p.createRDB(dir, tempName, incrementalSync)
 	if err == nil {
 		r.onError = p.noteWriteError // for the next attempt
-		r.isReadSoon = true
 	}
 	return r, err
 }
@@ -64,22 +62,7 @@ func (r *File) create() (err error) {
 	if err == nil {
 		_ = r.f.Lock() // tells a server that starts that the file is in use
 	}
-	r.syncing = fsys.NewSyncingWriter(incrementallySynced{r.f, &r.isReadSoon})
-	return err
-}
-
-// incrementallySynced takes what it has synced out of the page cache, as Redis does. A snapshot then keeps reusing a
-// few megabytes, which is faster than fresh pages, and displaces nothing.
-type incrementallySynced struct {
-	fsys.File
-	isReadSoon *bool // may be set until the first write
-}
-
-func (f incrementallySynced) Sync() error {
-	err := f.File.Sync()
-	if !*f.isReadSoon {
-		fsys.DropCache(f.File)
-	}
+	r.syncing = fsys.NewSyncingWriter(r.f)
 	return err
 }
 

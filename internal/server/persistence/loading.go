@@ -417,7 +417,7 @@ func (p *Persistence) Reload(w *keyspace.Worker, save, flush, merge bool) error 
 		w.Commit()
 	}
 	if save {
-		if err := p.SaveNow(w, true); err != nil {
+		if err := p.SaveNow(w); err != nil {
 			return errors.New("ERR")
 		}
 	}

@@ -107,7 +107,7 @@ func (p *Persistence) save(s *engine.Session, c *command.Ctx) {
 	}
 	p.CancelSave()
 	p.saves++
-	if p.SaveNow(c.W, false) != nil {
+	if p.SaveNow(c.W) != nil {
 		c.Writer.Error("ERR")
 		return
 	}
@@ -197,18 +197,17 @@ func (p *Persistence) FileInfo() rdb.Info {
 	return info
 }
 
-// SaveNow writes the dataset to the configured RDB file and logs any error. If isReadSoon is set, the file stays in the
-// page cache. w must hold the gate exclusively.
-func (p *Persistence) SaveNow(w *keyspace.Worker, isReadSoon bool) error {
+// SaveNow writes the dataset to the configured RDB file and logs any error. w must hold the gate exclusively.
+func (p *Persistence) SaveNow(w *keyspace.Worker) error {
 	w.Commit()
 	if awaitCommit := p.changes.CommitWaiter(); !awaitCommit() {
 		p.log.Warningf("Not saving the DB: %v", errUncommitted)
 		return errUncommitted
 	}
 	hadJournal := p.journal.writer.Load() != nil || p.journalIsClosing()
-	point, err := p.writeRDB(w, isReadSoon)
+	point, err := p.writeRDB(w)
 	if p.freeJournal(err, hadJournal) {
-		point, err = p.writeRDB(w, isReadSoon)
+		point, err = p.writeRDB(w)
 	}
 	if err != nil {
 		p.log.Warningf("%v", err)
@@ -220,13 +219,12 @@ func (p *Persistence) SaveNow(w *keyspace.Worker, isReadSoon bool) error {
 }
 
 // writeRDB is one attempt of SaveNow.
-func (p *Persistence) writeRDB(w *keyspace.Worker, isReadSoon bool) (*savePoint, error) {
+func (p *Persistence) writeRDB(w *keyspace.Worker) (*savePoint, error) {
 	point := p.markSave(w)
 	file, err := p.createRDB(p.cfg.Dir(), tempRDB(), p.cfg.RdbSaveIncrementalFsync)
 	if err != nil {
 		return nil, err
 	}
-	file.isReadSoon = isReadSoon
 	saver := snapshot.NewSaver(p.space, w, p.cfg, p.FileInfo(), snapshot.Options(p.cfg, p.cfg.RdbVersion))
 	pace := pacer{enabled: p.cfg.RdbKeySaveDelay != 0}
 	setting := func() int { return p.cfg.RdbKeySaveDelay }
