@@ -17,7 +17,7 @@ type SetOptions struct {
 	Local   bool // the client is on this host
 }
 
-// A hook is a function that runs when any of some parameters changes.
+// A hook is a function that runs when a parameter changes. Several parameters may share one.
 type hook struct{ apply func() error }
 
 // OnChange registers fn to be called when Set changes any of the named parameters. fn is called once per Set, after all

@@ -85,7 +85,8 @@ func snappyToLZF(dst, block, src []byte, done int) (size int) {
 			}
 		}
 		start := max(at, done)
-		if at += n; back <= lzfOffsetMax && at-start >= lzfMatchMin { // other matches become literals
+		at += n
+		if back <= lzfOffsetMax && at-start >= lzfMatchMin { // other matches become literals
 			size = putLiterals(dst, size, src[done:], start-done)
 			size = putMatch(dst, size, back, at-start)
 			done = at
