@@ -49,9 +49,11 @@ func TestAtomicMigrationCanceled(t *testing.T) {
 		kept()
 
 		id = begin()
+		c.Block(third.Node, target.Node) // if the target heard first, the source would only see its connection close
 		third.Must("CLUSTER", "BUMPEPOCH")
 		third.Must("CLUSTER", "SETSLOT", "3999", "NODE", third.ID)
 		awaitStatus(c, source, id, "canceled", "slots configuration updated")
+		c.Heal()
 		awaitStatus(c, target, id, "canceled", "slots configuration updated")
 		kept()
 		third.Must("CLUSTER", "MIGRATESLOTS", "SLOTSRANGE", "3999", "3999", "NODE", source.ID)
