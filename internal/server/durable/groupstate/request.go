@@ -88,9 +88,6 @@ type plan struct {
 
 func (st *State) plan(r Request) (plan, error) {
 	p := plan{st.users.group.changeTo(r.access), st.settings.changeTo(r.settings), r.labels}
-	if len(r.Items) == 0 {
-		return p, nil
-	}
 	selected := map[string]bool{}
 	for _, item := range r.Items {
 		name, err := st.resolveItem(item, r.Files)
@@ -98,6 +95,14 @@ func (st *State) plan(r Request) (plan, error) {
 			return plan{}, err
 		}
 		selected[name] = true
+	}
+	// A cutover has closed the group, of which the files know nothing. Stale clients must not write to it again.
+	if st.engine.Cfg.MinReplicasToWrite >= config.ClosedToWrites && !selected["min-replicas-to-write"] {
+		delete(p.settings, "min-replicas-to-write")
+		delete(p.settings, "min-replicas-max-lag")
+	}
+	if len(r.Items) == 0 {
+		return p, nil
 	}
 	if !selected[allSettings] {
 		maps.DeleteFunc(p.settings, func(name, _ string) bool { return !selected[name] })
