@@ -69,7 +69,7 @@ func TestReplicasOfTheSourceAreClosed(t *testing.T) {
 	})
 }
 
-func TestGroupStaysClosedAfterFailover(t *testing.T) {
+func TestGroupStaysClosed(t *testing.T) {
 	onGroups(t, []string{"ours"}, func(t *testing.T, g *grouptest.Group, bin oracle.Binary) {
 		leader := g.AwaitHealthy(t)
 		subscriber := subscribed(t, tooltest.InGroup(t, g.Others(leader)[0]))
@@ -78,6 +78,9 @@ func TestGroupStaysClosedAfterFailover(t *testing.T) {
 		leader.Kill(t)
 		leader = g.AwaitLeader(t)
 		oracle.AwaitError(t, leader, "NOREPLICAS", "SET", "k", "v")
+		g.Must(t, "RAFT", "APPLY", "settings")
+		g.Must(t, "RAFT", "APPLY")
+		oracle.WantError(t, leader, "NOREPLICAS", "SET", "k", "v")
 		start(t, "--reopen", leader.Addr).awaitExit(0)
 		g.Must(t, "SET", "k", "v")
 	})
@@ -211,4 +214,30 @@ func TestFailedCutoverReopensTheSource(t *testing.T) {
 		}
 		source.run(t, "SET k v")
 	})
+}
+
+// With a write in flight, the target stalls while it catches up. Without one, it stalls in the last steps.
+func TestFrozenTargetDoesNotKeepTheSourceClosed(t *testing.T) {
+	t.Parallel()
+	for name, writes := range map[string]string{"catching up": "SET early v", "finishing": "PING"} {
+		tooltest.Case(t, name, func(t *testing.T) {
+			source, target := serve(t, tooltest.Ours(t)).session(t), serve(t, tooltest.Ours(t))
+			r := start(t, "--pause", "1s", source.address(), target.address())
+			r.awaitOutput("replicating changes")
+			target[0].Node.Pause()
+			source.run(t, writes)
+			r.Signal(syscall.SIGUSR1)
+			r.awaitOutput("reopened the source")
+			if strings.Contains(r.output(), "gave up") {
+				t.Fatal("the source was closed for all of --patience")
+			}
+			source.run(t, "SET late v")
+			time.Sleep(2 * time.Second) // no second cutover starts while the target is frozen
+			source.run(t, "SET later v")
+			target[0].Node.Resume()
+			r.awaitExit(0)
+			oracle.Want(t, target[0].Client(t), "v v", "MGET", "late", "later")
+			oracle.WantError(t, source.site[0].Client(t), "NOREPLICAS", "SET", "k", "v")
+		})
+	}
 }

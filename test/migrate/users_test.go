@@ -80,3 +80,16 @@ func TestUserThatMastersDefineDifferently(t *testing.T) {
 		oracle.Want(t, target[0].Client(t), "default", "ACL", "USERS")
 	})
 }
+
+func TestRoleThatMastersDefineDifferently(t *testing.T) {
+	t.Parallel()
+	tooltest.Simulate(t, func(t *testing.T) {
+		masters, target := cluster(t, tooltest.Ours(t), 2), serve(t, tooltest.Ours(t))
+		masters[0].Client(t).Must(t, "ACL", "SETROLE", "unused", "+get")
+		masters[1].Client(t).Must(t, "ACL", "SETROLE", "unused", "+@all")
+		run := start(t, "--users", "--once", masters.address(), target.address())
+		run.awaitExit(0)
+		run.awaitOutput(`the role "unused" is not copied`)
+		oracle.Want(t, target[0].Client(t), "", "ACL", "ROLES")
+	})
+}

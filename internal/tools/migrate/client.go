@@ -30,7 +30,9 @@ type client struct {
 	verify        func() error
 	failOnRestart bool // fail if a server was restarted or replaced, because it may have lost keys
 
-	hold *hold // nil unless the client writes to the target
+	// These are nil unless the client writes to the target.
+	hold  *hold
+	waits *waits
 
 	conns        map[string]*remote.Conn
 	slots        []string          // the address of each slot's master; nil outside a cluster
@@ -312,7 +314,9 @@ func (c *client) dropConn(host string) {
 // not fix. An error reply that affects only one request is not returned, but stored in that request's replies.
 func (c *client) do(db int, reqs ...*request) error {
 	progress, logged := time.Now(), false
+	defer c.waits.end(c)
 	for {
+		c.waits.record(c, progress)
 		remaining, cause := c.try(db, reqs)
 		if len(remaining) == 0 {
 			return nil

@@ -16,13 +16,13 @@ func (m *migration) monitor(done <-chan struct{}) {
 	defer m.report.endPhase()
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
-	requested, following := false, false
+	following := false
 	for cut := m.Cutover; ; {
 		select {
 		case <-done:
 			return
 		case <-cut:
-			requested, cut = true, nil
+			m.cutoverRequested, cut = true, nil
 			m.report.logf("cutover requested; it starts when the copy is complete and the source answers")
 		case <-tick.C:
 		}
@@ -52,7 +52,7 @@ func (m *migration) monitor(done <-chan struct{}) {
 		}
 		if err != nil {
 			m.report.logf("cannot read the source's replication offset: %v", err)
-			if requested || m.CutoverLag >= 0 {
+			if m.cutoverRequested || m.CutoverLag >= 0 {
 				m.report.once(m.report.warn, "%v", m.hold.explain(errNoCutover))
 			}
 			select {
@@ -63,14 +63,17 @@ func (m *migration) monitor(done <-chan struct{}) {
 			continue
 		}
 		m.report.showLag(lag)
-		if requested || (m.CutoverLag >= 0 && lag <= m.CutoverLag) {
+		isDue := m.cutoverRequested || (m.CutoverLag >= 0 && lag <= m.CutoverLag)
+		if isDue && m.targetWaits.longest() < stallLimit {
 			err := m.cutOver(done)
 			if err == nil {
 				return
 			}
 			m.abortCutover()
-			m.report.logf("cannot cut over: %v", err)
-			requested, m.CutoverLag = false, -1
+			if !errors.Is(err, errStalled) {
+				m.report.logf("cannot cut over: %v", err)
+				m.cutoverRequested, m.CutoverLag = false, -1
+			}
 		}
 	}
 }
@@ -132,6 +135,8 @@ func (m *migration) cutOver(done <-chan struct{}) error {
 			select {
 			case <-done:
 				return nil
+			case <-m.stallWatch.stalled:
+				return errStalled
 			case <-time.After(time.Millisecond):
 			}
 		}
@@ -144,14 +149,24 @@ func (m *migration) cutOver(done <-chan struct{}) error {
 
 // stopWrites closes the source or, if that is to stay open, pauses it.
 func (m *migration) stopWrites() error {
+	stop := m.pauseSource
 	if m.closesSource {
-		return m.closeSource()
+		stop = m.closeSource
 	}
-	return m.pauseSource()
+	err := stop()
+	if err == nil {
+		m.startStallWatch()
+	}
+	return err
 }
 
 // abortCutover undoes stopWrites after a failure.
 func (m *migration) abortCutover() {
+	_ = m.endStallWatch() // the cutover is over either way
+	m.resumeWrites()
+}
+
+func (m *migration) resumeWrites() {
 	m.abortPause()
 	m.abortFence()
 }

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"vermilion/internal/base/crc"
+	"vermilion/internal/config"
 	"vermilion/internal/net/resp"
 	"vermilion/internal/tools/remote"
 )
@@ -20,7 +21,7 @@ import (
 // The number also says what to restore, so that reopening needs no other record: it is the former number plus
 // closedOffset, and plus as much again if min-replicas-max-lag was 0, which turns the requirement off.
 const (
-	closedOffset = 1_000_000
+	closedOffset = config.ClosedToWrites
 
 	minReplicas = "min-slaves-to-write" // all versions know the old names
 	maxLag      = "min-slaves-max-lag"
@@ -273,9 +274,6 @@ func (c *client) checkClosing() error {
 
 // closeSource closes the masters of the source to writes, and proves it. After an error, abortCutover undoes that.
 func (m *migration) closeSource() error {
-	if m.fence != nil {
-		return nil
-	}
 	from, err := newClient(m.From, "", m.RetryTimeout, m.report.logf)
 	if err != nil {
 		return err

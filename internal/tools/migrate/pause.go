@@ -24,9 +24,9 @@ type pause struct {
 	renewal sync.WaitGroup
 }
 
-// pauseSource pauses writes on the source if --pause is set. It does nothing if writes are already paused.
+// pauseSource pauses writes on the source if --pause is set.
 func (m *migration) pauseSource() error {
-	if m.Pause == 0 || m.pause != nil {
+	if m.Pause == 0 {
 		return nil
 	}
 	from, err := newClient(m.From, "", m.RetryTimeout, m.report.logf)

@@ -76,6 +76,11 @@ type migration struct {
 	fence          *fence       // nil unless it has
 	overdue        overdueKeys  // nil unless the source is a file
 
+	cutoverRequested bool
+	targetWaits      waits
+	stallWatch       *stallWatch // nil unless a cutover has stopped the writes, and has not released the target
+	stalls           int         // cutovers that it has ended
+
 	search          *searchCopier
 	copiedLibraries libraries // the source's libraries in the last pass of --scan
 
@@ -154,7 +159,7 @@ func (m *migration) perform() error {
 		if time.Since(began) > o.RetryTimeout {
 			attempt = 1 // the attempt ran for a long time, so its failure does not count as consecutive
 		}
-		retry := errors.Is(err, errSnapshot) || errors.Is(err, errRestarted) ||
+		retry := errors.Is(err, errSnapshot) || errors.Is(err, errRestarted) || errors.Is(err, errStalled) ||
 			(errors.Is(err, errCannotResume) && o.Flush)
 		if !retry || m.targetReleased || attempt == maxAttempts {
 			return m.result(err)

@@ -17,7 +17,7 @@ func (m *migration) connectTarget(name string) (*client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("target: %w", err)
 	}
-	to.hold = &m.hold
+	to.hold, to.waits = &m.hold, &m.targetWaits
 	to.joinImport()
 	return to, nil
 }
@@ -173,6 +173,9 @@ func (m *migration) finish() error {
 	if err := m.copyUsers(m.streams[0].target); err != nil { // no later run copies anything after the release
 		return err
 	}
+	if err := m.endStallWatch(); err != nil {
+		return err
+	}
 	if err := m.releaseTarget(); err != nil {
 		return err
 	}
@@ -256,11 +259,14 @@ func (m *migration) resumeCleanup() error {
 	if err := m.copyDefaultUser(m.streams[0].target); err != nil {
 		return err
 	}
-	if m.closesSource {
+	verdict := "the target is ready for use"
+	if m.closesSource && m.source.isClosed() {
 		m.report.warn("the source may still have clients; %s", manualDisconnect)
+	} else if m.closesSource {
+		verdict = "the source is open again, so the target lacks any later writes"
 	}
-	return fmt.Errorf("an earlier run has ended the transfer, so nothing was copied, and the target is ready for "+
-		"use. --compare 100 lists the differences. To allow a new copy, DEL these keys in the target: %q", keys)
+	return fmt.Errorf("an earlier run has ended the transfer, so nothing was copied, and %s. --compare 100 lists "+
+		"the differences. To allow a new copy, DEL these keys in the target: %q", verdict, keys)
 }
 
 // earlierCheckpoint returns the checkpoint that an earlier run has left for the only stream, or the zero value. If that

@@ -125,7 +125,13 @@ func (m *migration) planUsers(to *client) (plan userPlan, err error) {
 	}
 	plan = userPlan{accounts{users: map[string][]string{}}, map[string]error{}}
 	if to.vermilion {
-		plan.roles = want.roles
+		plan.roles = maps.Clone(want.roles)
+		maps.DeleteFunc(plan.roles, func(name string, _ []string) bool {
+			if want.disputed["role "+name] {
+				m.report.once(m.report.warn, "the role %.100q is not copied: the masters define it differently", name)
+			}
+			return want.disputed["role "+name]
+		})
 	}
 	replicas, err := to.replicas()
 	// Other servers may log in as the default user, and a password that the target has is its administrator's.
