@@ -159,7 +159,7 @@ func (sn *Snapshot) step(w *Worker, db, i int) (more bool) {
 		w.refs, next.cursor = sn.partitions[db][i].keys.Walk(a, next.cursor, w.refs)
 		next.done = next.cursor == 0
 	}
-	prefetchEntries(a, w.refs)
+	PrefetchEntries(a, w.refs)
 	weight := 0
 	for _, r := range w.refs {
 		if weight > snapshotBytes {
@@ -173,8 +173,8 @@ func (sn *Snapshot) step(w *Worker, db, i int) (more bool) {
 	return !next.done
 }
 
-// prefetchEntries prefetches entries that are about to be captured.
-func prefetchEntries(a *arena.Arena, refs []arena.Ref) {
+// PrefetchEntries prefetches entries that are about to be captured.
+func PrefetchEntries(a *arena.Arena, refs []arena.Ref) {
 	const cacheLine = 64
 	for _, r := range refs {
 		prefetch.ForWrite(a.Ptr(r)) // the snapshot bit is in the first line

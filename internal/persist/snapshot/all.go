@@ -125,6 +125,7 @@ func eachBucket(space *keyspace.Space, visit func(db int, a *arena.Arena, refs [
 		space.DB(i).Tables(func(keys, _ *table.Table, a *arena.Arena) {
 			for b := 0; b < keys.Buckets() && err == nil; b++ {
 				refs = keys.Bucket(a, b, refs[:0])
+				keyspace.PrefetchEntries(a, refs)
 				err = visit(i, a, refs)
 			}
 		})
