@@ -348,6 +348,7 @@ func TestCompressedHashKeepsWorking(t *testing.T) {
 
 // The decompressed copies that one command holds may not exceed its memory budget, which is 32 MB here.
 func TestDecompressionIsBounded(t *testing.T) {
+	oracle.SkipUnderRaceDetector(t, "its stripes are too small for the list and the stream, which may share one")
 	c := startCompressed(t, []string{"EVAL", `local text = string.rep('x', 60000)
 		for i = 1, 600 do
 			redis.call('SET', 's' .. i, text)
