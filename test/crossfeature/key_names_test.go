@@ -51,7 +51,7 @@ var nameProbes = []struct {
 	{command: "SCAN 0 COUNT 10000 MATCH {t}*"},
 	{command: "BLESS SCAN 0 NO-EVICT", own: true},
 	{command: "CLIENT TRACKING ON BCAST", own: true},
-	{command: "CLIENT TRACKING ON BCAST NOLOOP PREFIX {t} PREFIX k:", own: true},
+	{command: "CLIENT TRACKING ON BCAST NOLOOP PREFIX {t} PREFIX k:"},
 	{command: "PSUBSCRIBE __keyspace@*", own: true},
 	{command: "SUBSCRIBE __keyevent@0__:hset", own: true},
 	{command: "PSUBSCRIBE __subkeyspace@*", own: true},
