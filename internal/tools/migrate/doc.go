@@ -46,8 +46,9 @@
 //
 // # The cutover
 //
-// The tool closes the source to writes (fence.go), applies the last changes, copies the users (users.go), and
-// disconnects the source's clients until they stay away (disconnect.go).
+// The tool closes the source to writes (fence.go), applies the last changes, and copies the users (users.go). If the
+// target stalls meanwhile, the tool reopens the source and tries again later (stall.go). Finally it disconnects the
+// source's clients until they stay away (disconnect.go).
 //
 // The disconnection spares replicas, Sentinels and this project's tools. If clients keep coming for --patience, or the
 // user presses Ctrl-C, the tool warns and exits with 0. A run that finds a finished transfer only cleans up, and names
