@@ -2,9 +2,6 @@ package config
 
 import "math"
 
-// ClosedToWrites is what the cutover of a migration adds to min-replicas-to-write, to close its source.
-const ClosedToWrites = 1_000_000
-
 func (c *Config) replicationParams() []*Param {
 	return []*Param{
 		special("replicaof", Immutable|MultiArg, replicaofValue{c}).alias("slaveof"),

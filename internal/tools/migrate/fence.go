@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"vermilion/internal/base/crc"
-	"vermilion/internal/config"
 	"vermilion/internal/net/resp"
+	"vermilion/internal/protocol/replication"
 	"vermilion/internal/tools/remote"
 )
 
@@ -21,7 +21,7 @@ import (
 // The number also says what to restore, so that reopening needs no other record: it is the former number plus
 // closedOffset, and plus as much again if min-replicas-max-lag was 0, which turns the requirement off.
 const (
-	closedOffset = config.ClosedToWrites
+	closedOffset = replication.ClosedToWrites
 
 	minReplicas = "min-slaves-to-write" // all versions know the old names
 	maxLag      = "min-slaves-max-lag"

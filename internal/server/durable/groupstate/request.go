@@ -12,6 +12,7 @@ import (
 	"vermilion/internal/config"
 	"vermilion/internal/keyspace"
 	"vermilion/internal/protocol/raftgroup"
+	"vermilion/internal/protocol/replication"
 )
 
 // A Request is an operator's order to give the group the users, settings and labels of a node's files.
@@ -97,7 +98,7 @@ func (st *State) plan(r Request) (plan, error) {
 		selected[name] = true
 	}
 	// A cutover has closed the group, of which the files know nothing. Stale clients must not write to it again.
-	if st.engine.Cfg.MinReplicasToWrite >= config.ClosedToWrites && !selected["min-replicas-to-write"] {
+	if st.engine.Cfg.MinReplicasToWrite >= replication.ClosedToWrites && !selected["min-replicas-to-write"] {
 		delete(p.settings, "min-replicas-to-write")
 		delete(p.settings, "min-replicas-max-lag")
 	}
